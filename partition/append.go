@@ -223,7 +223,7 @@ func (p *Partition) writeLocked(batches []byte, lastOffset, maxTime int64, cfg *
 		p.changing.Unlock()
 	}
 	if cfg.FlushInterval != math.MaxInt64 {
-		p.needsUpkeepLocked()
+		p.upkeep.requestLocked()
 	}
 	if err := p.log.Active().Append(batches, cfg.IndexIntervalBytes); err != nil {
 		if p.log.Active().Base() > p.LogEndOffset() { // the segment was rolled into a gap for this write

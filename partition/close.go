@@ -35,10 +35,7 @@ func (p *Partition) beginCloseLocked() {
 	if c.err = p.Err(); c.err != nil {
 		return
 	}
-	for _, d := range p.mu.pendingDelete.all() {
-		_ = p.log.fs().Remove(d.path) // as in Upkeep
-	}
-	p.mu.pendingDelete.set(nil)
+	p.upkeep.remove(p.upkeep.takeAllLocked())
 	if p.log.isDirtyLocked() {
 		points{p}.takeLocked()
 		if err := p.writeLastLocked(); err != nil {

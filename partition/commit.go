@@ -236,7 +236,7 @@ func (p committer) swapSegments() error {
 	if err := p.syncSnapshotAfterSwap(); err != nil {
 		return p.log.ioFailed(err)
 	}
-	p.checks.gapsBelow.Store(max(p.swap.gapsBelow, p.GapsBelow()))
+	p.holes.raiseGapsBelow(p.swap.gapsBelow)
 	var swapErr error
 	if err := p.manifest.weakenForSwap(p.weakerManifest(), func() { swapErr = p.log.Finish(p.swap.unsynced) }); err != nil {
 		return p.log.ioFailed(err)
@@ -272,8 +272,8 @@ func (p committer) installSegments() error {
 	var staged *manifest
 	p.log.noteEdit()
 	err := p.log.ReplaceWith(p.swap.generation, p.swap.old, p.swap.new, func(pendingDelete []string) {
-		p.log.noteEdit()      // readers may have looked at the old segments meanwhile
-		p.checks.found.Add(1) // the new ones may have holes
+		p.log.noteEdit()    // readers may have looked at the old segments meanwhile
+		p.holes.noteFound() // the new ones may have holes
 		_ = p.segmentsLeft(pendingDelete, nil)
 		staged = p.stageManifest()
 	})
@@ -287,7 +287,7 @@ func (p committer) installSegments() error {
 func (p committer) segmentsLeft(paths []string, err error) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.scheduleDeleteLocked(paths)
+	p.upkeep.removeLaterLocked(paths)
 	if err == nil {
 		if p.swap != nil {
 			p.mu.samples = p.mu.samples.add(p.swap.samples)
@@ -337,6 +337,6 @@ func (p committer) lowerStart() error {
 	}
 	p.log.publishLocked(func(b *bounds) { b.LogStart = p.logStart })
 	p.log.noteEdit()
-	(segmentOwner{p.Partition}).HolesChanged(nil)
+	p.asOwner.HolesChanged(nil)
 	return nil
 }

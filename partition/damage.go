@@ -2,9 +2,13 @@ package partition
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/kbroker/kbroker/partition/segment"
 )
 
 // Damage is a range of offsets that this replica should hold and cannot read. The rest of the log works. The damage ends when it
@@ -81,4 +85,96 @@ type RepairOptions struct {
 	Room func(bytes int64) error
 	// Pace, if set, may delay or refuse each write of n bytes.
 	Pace func(ctx context.Context, n int) error
+}
+
+// Damage returns the known damage between local start and log end, in offset order. It takes no lock, and costs two atomic loads for
+// a healthy log.
+func (p *Partition) Damage() (list []Damage) { return p.holes.all() }
+
+// GapsBelow returns the highest offset at which a gap in this log may end. A later gap is damage. It is the end of what compaction
+// may have touched, here or on the replica that the records came from. In a log that another program has written it is the end of
+// those records, until a whole scrub has shown where their gaps are.
+func (p *Partition) GapsBelow() int64 { return p.holes.gapsBelow() }
+
+// LimitGaps makes AppendAsFollower refuse a gap that ends above an offset. Only the caller can know how far the other replica may
+// be compacted, so every gap is accepted until the first call.
+func (p *Partition) LimitGaps(below int64) { p.holes.setGapLimit(below) }
+
+// ReadableAgain reports whether the disk delivers the records of Unreadable damage now. Repair then needs no other replica.
+func (p *Partition) ReadableAgain(d Damage) bool {
+	s := p.log.From(d.From)[0]
+	h, ok := unreadableAt(s, d.From)
+	return ok && s.ReadableAgain(h)
+}
+
+// unreadableAt returns the Unreadable hole that includes an offset.
+func unreadableAt(s *segment.Segment, offset int64) (h segment.Hole, ok bool) {
+	for _, h := range s.Holes() {
+		if h.Unreadable && h.From <= offset && offset < h.To {
+			return h, true
+		}
+	}
+	return h, false
+}
+
+// markLost turns the segments whose log files have been removed into holes, and reports whether there were any.
+func (p *Partition) markLost() (marked bool) {
+	p.changing.Lock()
+	defer p.changing.Unlock()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.Err() != nil {
+		return false
+	}
+	for _, s := range p.log.Segments() {
+		x, _ := p.holes.expect(s)
+		if _, err := p.log.fs().Stat(s.LogPath()); !errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if s.MarkLost(x.End) != nil { // the whole directory is gone
+			return false
+		}
+		p.log.markDirtyLocked()
+		marked = true
+		p.asOwner.HolesChanged(s)
+		if s == p.log.Active() && s.Size() > 0 && p.rollLocked(p.LogEndOffset()) != nil {
+			return false
+		}
+	}
+	return marked
+}
+
+// segmentOwner is the log as its segments see it. They call it in the middle of any read, so it takes no lock.
+type segmentOwner struct {
+	holes  *holeTracker
+	checks *checks
+	upkeep *upkeep
+	// damaged is Options.Damaged.
+	damaged func()
+}
+
+// Expect implements segment.Owner.
+func (o *segmentOwner) Expect(s *segment.Segment) (x segment.Expect, ok bool) {
+	return o.holes.expect(s)
+}
+
+// HolesChanged implements segment.Owner. The manifest has to list a new hole, or after a restart it could pass for a gap.
+func (o *segmentOwner) HolesChanged(*segment.Segment) {
+	o.holes.noteFound()
+	o.checks.manifestDue.Store(true)
+	if o.holes.isOpening() { // The caller of Open looks for itself.
+		return
+	}
+	o.upkeep.wake()
+	if o.damaged != nil && o.holes.any() {
+		o.damaged()
+	}
+}
+
+// IndexSuspect implements segment.Owner.
+func (o *segmentOwner) IndexSuspect(*segment.Segment) {
+	o.upkeep.markIndexesDue()
+	if !o.holes.isOpening() {
+		o.upkeep.wake()
+	}
 }

@@ -206,7 +206,7 @@ func (b *bench) givesNoWrongAnswer(want map[string]string) {
 		}
 		var offset int64
 		if _, err := fmt.Sscanf(key, "batch %d", &offset); err == nil {
-			require.Equal(b, len(b.part.damageIn(offset, offset+1)) > 0, got == "damaged", key)
+			require.Equal(b, len(b.part.holes.in(offset, offset+1)) > 0, got == "damaged", key)
 		}
 	}
 }
@@ -287,7 +287,7 @@ func TestDamagedRecordsAreFoundAndRepaired(t *testing.T) {
 					harm(b, s, batches[i])
 					b.open(clean)
 					damage := b.scrub().damage
-					require.NotEmpty(t, b.part.damageIn(batches[i].Header.BaseOffset, batches[i].Header.LastOffset()+1), "%v", damage)
+					require.NotEmpty(t, b.part.holes.in(batches[i].Header.BaseOffset, batches[i].Header.LastOffset()+1), "%v", damage)
 					b.givesNoWrongAnswer(want)
 					b.restart()
 					require.Len(t, b.part.Damage(), len(damage), "known after a restart")

@@ -190,7 +190,7 @@ func (w *download) joinDisk() error {
 // drops them. The manifest then makes them a part of the log (partition.P10).
 func (p committer) prependSegments() error {
 	d := p.download
-	p.checks.gapsBelow.Store(max(d.lastGap, p.GapsBelow()))
+	p.holes.raiseGapsBelow(d.lastGap)
 	p.mu.Lock()
 	if d.lastGap > 0 || p.mu.epochs.At(p.mark.LocalStart) < 0 { // the copy of a compacted log may not know where an epoch begins
 		p.mu.epochs.Splice(d.epochs, d.To)

@@ -195,7 +195,7 @@ func (p editor) replace(s *swap) error {
 		if next, ok := p.NextSegment(s.old[len(s.old)-1].Base()); ok {
 			s.gapsBelow = next
 		}
-		if damage := p.damageIn(0, s.gapsBelow); len(damage) > 0 { // mutant: compact-across-damage
+		if damage := p.holes.in(0, s.gapsBelow); len(damage) > 0 { // mutant: compact-across-damage
 			return fmt.Errorf("%s: %w", p.log.name(), &DamageError{damage[0]})
 		}
 		return nil

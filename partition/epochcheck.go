@@ -69,7 +69,7 @@ func (p opener) epochsFromLog(from, end int64, onRecord func(int64) (int32, bool
 			break
 		}
 		checker := s.NewChecker()
-		x, _ := (segmentOwner{p.Partition}).Expect(s) // nothing else changes the log yet
+		x, _ := p.holes.expect(s) // nothing else changes the log yet
 		x.Epoch = onRecord
 		if _, err := checker.Run(nil, x, segment.Visitor{Batch: note}); err != nil {
 			return err

@@ -74,12 +74,12 @@ func (w *erasurePass) erase(ctx context.Context, s *segment.Segment, end int64) 
 	if !found && err == nil {
 		return nil
 	}
-	if err == nil && len(w.p.damageIn(s.Base(), end)) == 0 {
+	if err == nil && len(w.p.holes.in(s.Base(), end)) == 0 {
 		if err = w.rewrite(ctx, s); err == nil {
 			return nil
 		}
 	}
-	if damage := w.p.damageIn(s.Base(), end); len(damage) > 0 { // The reads may just have found it.
+	if damage := w.p.holes.in(s.Base(), end); len(damage) > 0 { // The reads may just have found it.
 		return &DamageError{damage[0]}
 	}
 	return cmp.Or(err, seglog.ErrChanged)

@@ -73,7 +73,7 @@ func (v *view) describeExport(want offsetRange, e *Export) (segs []*segment.Segm
 	if err != nil {
 		return nil, err
 	}
-	if damage := v.p.damageIn(want.from, v.b.LogEnd); settled < want.to && len(damage) > 0 {
+	if damage := v.p.holes.in(want.from, v.b.LogEnd); settled < want.to && len(damage) > 0 {
 		return nil, &DamageError{damage[0]}
 	}
 	for _, s := range v.from(want.from) {
@@ -118,12 +118,12 @@ func (v *view) abortedOverlapping(want offsetRange) (list []segment.Aborted, err
 func (p *Partition) exportSegment(s *segment.Segment, want offsetRange, e *Export, visit func(record.Batch) error) error {
 	checker := s.NewChecker()
 	first, found, err := s.Find(want.from)
-	x, current := (segmentOwner{p}).Expect(s)
+	x, current := p.holes.expect(s)
 	if err != nil || !current {
 		return p.exportFailed(s, want, err)
 	}
 	if !found || first.Header.BaseOffset >= want.to {
-		return p.firstDamage(want)
+		return p.holes.errorIn(want.from, want.to)
 	}
 	slice, err := s.Slice(first.Pos, 0)
 	if err != nil {
@@ -154,14 +154,7 @@ func (p *Partition) exportSegment(s *segment.Segment, want offsetRange, e *Expor
 		return p.exportFailed(s, want, err)
 	}
 	e.Parts = append(e.Parts, io.NewSectionReader(file, first.Pos, end-first.Pos))
-	return p.firstDamage(want)
-}
-
-func (p *Partition) firstDamage(want offsetRange) error {
-	if damage := p.damageIn(want.from, want.to); len(damage) > 0 {
-		return &DamageError{damage[0]}
-	}
-	return nil
+	return p.holes.errorIn(want.from, want.to)
 }
 
 // exportFailed records the damage behind an error, and returns the error to report. err is nil if the segment has changed.
@@ -169,7 +162,7 @@ func (p *Partition) exportFailed(s *segment.Segment, want offsetRange, err error
 	if errors.Is(err, errNewHole) {
 		err = s.Examine(nil, p.withEpochs())
 	}
-	if damage := p.firstDamage(want); damage != nil {
+	if damage := p.holes.errorIn(want.from, want.to); damage != nil {
 		return damage
 	}
 	if err == nil || s.Retired() || errors.Is(err, segment.ErrIndex) {
@@ -195,7 +188,7 @@ func (p *Partition) NewestTime(s *segment.Segment) (time.Time, error) {
 	if err != nil {
 		return written, err
 	}
-	newest, err := p.newestTime(s)
+	newest, err := p.holes.newestTime(s)
 	if newest < 0 || newest > written.UnixMilli() {
 		return written, err
 	}

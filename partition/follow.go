@@ -38,7 +38,7 @@ func (p editor) AppendCopied(recs []byte, leaderEpoch int32, source []epoch.Entr
 	cfg, c := p.Config(), chunk{rest: recs, source: source}
 	defer p.endChunk(&c)
 	for {
-		r, err := nextRun(c.rest, int64(cfg.SegmentBytes)-p.log.Active().Size(), p.checks.gapLimit.Load())
+		r, err := nextRun(c.rest, int64(cfg.SegmentBytes)-p.log.Active().Size(), p.holes.gapLimit())
 		if len(r.batches) > 0 {
 			if err := p.checkSuccessor(&r, c.rest[len(r.batches):]); err != nil {
 				return res, err
@@ -184,7 +184,7 @@ func (p *Partition) acceptGapLocked(base int64) error {
 	if base <= p.LogEndOffset() {
 		return nil
 	}
-	limit := p.checks.gapLimit.Load()
+	limit := p.holes.gapLimit()
 	if base > limit {
 		refused := p.refuse(base, fmt.Errorf("the leader sent offset %d, and compaction cannot explain the gap", base))
 		refused.Gap = true
@@ -214,7 +214,7 @@ func (p *Partition) followLocked(r *run, c *chunk, cfg *config.Topic, res *Appen
 	if err := p.acceptGapLocked(r.gapless); err != nil {
 		return err
 	}
-	if limit := p.checks.gapLimit.Load(); r.thinned && p.GapsBelow() < r.end && r.end <= limit { // see mayBeCompactedBeyond
+	if limit := p.holes.gapLimit(); r.thinned && p.GapsBelow() < r.end && r.end <= limit { // see mayBeCompactedBeyond
 		if err := p.allowGapsLocked(limit); err != nil {
 			return p.log.ioFailed(err)
 		}

@@ -1,205 +1,174 @@
 package partition
 
 import (
-	"errors"
-	"io/fs"
 	"math"
 	"slices"
-	"sync"
 	"sync/atomic"
 
-	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/partition/segment"
 )
 
-// checks is the state of the detection of damage. Segments use it in the middle of any read, so none of it needs the log's locks.
-type checks struct {
-	gapsBelow atomic.Int64 // see GapsBelow
-	gapLimit  atomic.Int64 // see LimitGaps
+// holeTracker tells holes from gaps. Both are offsets without records: compaction has made a gap, and damage has made a hole.
+//
+// Say that a log jumps from offset 99 to 200, and that compaction has touched only what lies below 50. Then 100 to 199 are a hole. A hole
+// moves no bound and takes nothing offline, but no read passes it (partition.P6). If it counted as a gap, consumers would skip those records
+// without an error, and no replica would be asked for them.
+//
+// Each segment keeps its own holes, and finds them in the middle of any read. So nothing here takes a lock.
+type holeTracker struct {
+	log *localLog
+	// gapsEnd is Partition.GapsBelow, and copiedGapsEnd is the argument of Partition.LimitGaps.
+	gapsEnd, copiedGapsEnd atomic.Int64
 	// found counts discoveries of holes. healthyAt is its value when the log was last seen to have none.
 	found, healthyAt atomic.Uint32
-	// indexesDue and manifestDue ask for work that a reader cannot do itself.
-	indexesDue, manifestDue atomic.Bool
-	// rebuilding is held while indexes are rebuilt. Lock order: rebuilding, then changing.
-	rebuilding sync.Mutex
-	opening    *opening // nil once Open has returned
-	abortFree  atomic.Pointer[abortFree]
-	unsettled  atomic.Pointer[unsettled]
-	unverified atomic.Pointer[Unverified]
+	// atOpen is nil once Open has returned.
+	atOpen *knownAtOpen
 }
 
-// Damage returns the known damage between local start and log end, in offset order. It takes no lock, and costs two atomic loads for
-// a healthy log.
-func (p *Partition) Damage() (list []Damage) {
-	found := p.checks.found.Load()
-	if found == p.checks.healthyAt.Load() {
-		return nil
-	}
-	start := p.LocalStart()
-	for _, s := range p.log.From(start) {
-		for _, h := range s.Holes() {
-			if h.To > max(h.From, start) {
-				list = append(list, damageOf(s, h, start))
-			}
-		}
-	}
-	if len(list) == 0 {
-		p.checks.healthyAt.Store(found)
-	}
-	return list
+// knownAtOpen is what the segments have to know in addition while Open checks them.
+type knownAtOpen struct {
+	// lost has the offsets that the manifest shows to be missing. A gap that overlaps them is a hole, even in a compacted segment.
+	lost []segment.Hole
+	// tornFrom is the base offset from which segments may have a torn tail that is not cut yet. That is no hole.
+	tornFrom int64
 }
 
-func damageOf(s *segment.Segment, h segment.Hole, start int64) Damage {
-	return Damage{From: max(h.From, start), To: h.To, File: s.LogPath(), Cause: h.Cause, Unreadable: h.Unreadable}
+func (h *holeTracker) init(log *localLog) {
+	h.log = log
+	h.setGapLimit(math.MaxInt64)
 }
 
-// ReadableAgain reports whether the disk delivers the records of Unreadable damage now. Repair then needs no other replica.
-func (p *Partition) ReadableAgain(d Damage) bool {
-	s := p.log.From(d.From)[0]
-	h, ok := unreadableAt(s, d.From)
-	return ok && s.ReadableAgain(h)
-}
-
-// unreadableAt returns the Unreadable hole that includes an offset.
-func unreadableAt(s *segment.Segment, offset int64) (h segment.Hole, ok bool) {
-	for _, h := range s.Holes() {
-		if h.Unreadable && h.From <= offset && offset < h.To {
-			return h, true
-		}
-	}
-	return h, false
-}
-
-// damageIn returns the damage that overlaps the offsets from from to to.
-func (p *Partition) damageIn(from, to int64) []Damage {
-	return slices.DeleteFunc(p.Damage(), func(d Damage) bool { return d.To <= from || d.From >= to })
-}
-
-// GapsBelow returns the highest offset at which a gap in this log may end. A later gap is damage. It is the end of what compaction
-// may have touched, here or on the replica that the records came from. In a log that another program has written it is the end of
-// those records, until a whole scrub has shown where their gaps are.
-func (p *Partition) GapsBelow() int64 { return p.checks.gapsBelow.Load() }
-
-// LimitGaps makes AppendAsFollower refuse a gap that ends above an offset. Only the caller can know how far the other replica may
-// be compacted, so every gap is accepted until the first call.
-func (p *Partition) LimitGaps(below int64) { p.checks.gapLimit.Store(below) }
-
-// segmentOwner is a Partition as its segments see it.
-type segmentOwner struct{ p *Partition }
-
-// Expect implements segment.Owner.
-func (o segmentOwner) Expect(s *segment.Segment) (x segment.Expect, ok bool) {
-	p := o.p
-	b := p.log.bounds()
-	if b == nil { // Open is still listing the segments
+// expect returns what a segment must hold, against which a read or a scan compares its batches. ok is false if it is not in the log.
+func (h *holeTracker) expect(s *segment.Segment) (x segment.Expect, ok bool) {
+	b := h.log.bounds()
+	if b == nil {
 		return x, false
 	}
-	segs := p.log.From(s.Base())
+	segs := h.log.From(s.Base())
 	if segs[0] != s || s.Retired() {
 		return x, false
 	}
-	x = segment.Expect{Start: p.log.localStartOf(b), End: b.LogEnd, Size: -1}
+	x = segment.Expect{Start: h.log.localStartOf(b), End: b.LogEnd, Size: -1}
 	switch {
 	case len(segs) > 1:
 		x.End, x.Size = segs[1].Base(), s.Size()
 	case b.activeBase == s.Base():
 		x.Size = b.endPos
 	}
-	x.GapsBelow = p.GapsBelow() // after the size, because it is raised before a gap is written
-	if opening := p.checks.opening; opening != nil {
-		x.Lost = opening.lost
-		if x.Recovering = s.Base() >= opening.unscanned; x.Recovering {
+	// This is read after the size, because a follower raises it before it writes a gap.
+	x.GapsBelow = h.gapsBelow()
+	if known := h.atOpen; known != nil {
+		x.Lost, x.Recovering = known.lost, s.Base() >= known.tornFrom
+		if x.Recovering {
 			x.Size = -1
 		}
 	}
 	return x, true
 }
 
-// HolesChanged implements segment.Owner.
-func (o segmentOwner) HolesChanged(*segment.Segment) {
-	p := o.p
-	p.checks.found.Add(1)
-	p.checks.manifestDue.Store(true)
-	o.wake()
-	if p.damaged != nil && p.checks.opening == nil && len(p.Damage()) > 0 {
-		p.damaged()
+// gapsBelow is the highest offset at which a gap may end. The manifest must have a higher value before such a gap exists.
+func (h *holeTracker) gapsBelow() int64            { return h.gapsEnd.Load() }
+func (h *holeTracker) setGapsBelow(offset int64)   { h.gapsEnd.Store(offset) }
+func (h *holeTracker) raiseGapsBelow(offset int64) { h.gapsEnd.Store(max(offset, h.gapsBelow())) }
+
+// gapLimit is the highest offset at which a gap in another replica's batches may end.
+func (h *holeTracker) gapLimit() int64          { return h.copiedGapsEnd.Load() }
+func (h *holeTracker) setGapLimit(offset int64) { h.copiedGapsEnd.Store(offset) }
+
+// noteFound follows each change that may have added a hole. A reader compares foundCount to see whether its failure has revealed one.
+func (h *holeTracker) noteFound()         { h.found.Add(1) }
+func (h *holeTracker) foundCount() uint32 { return h.found.Load() }
+
+// all returns the holes above the local start, in order.
+func (h *holeTracker) all() (list []Damage) {
+	found := h.found.Load()
+	if found == h.healthyAt.Load() {
+		return nil
 	}
-}
-
-// IndexSuspect implements segment.Owner.
-func (o segmentOwner) IndexSuspect(*segment.Segment) {
-	o.p.checks.indexesDue.Store(true)
-	o.wake()
-}
-
-func (o segmentOwner) wake() {
-	if o.p.needsUpkeep != nil && o.p.checks.opening == nil {
-		o.p.needsUpkeep()
-	}
-}
-
-// epochsOnRecordLocked returns a segment.Expect.Epoch for the records that the log has now.
-func (p *Partition) epochsOnRecordLocked() func(int64) (int32, bool) {
-	epochs, from, end := p.mu.epochs.Clone(), p.mu.epochsFrom, p.LogEndOffset()
-	return func(offset int64) (int32, bool) {
-		if offset >= end { // appended since
-			return model.NoEpoch, false
-		}
-		e := epochs.At(offset)
-		return e, e >= 0 && offset >= from
-	}
-}
-
-// withEpochs adds the leader epochs to what a check expects. Reads leave them out, because they need the lock.
-func (p *Partition) withEpochs() func(*segment.Expect) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	epochs, generation := p.epochsOnRecordLocked(), p.Generation()
-	return func(x *segment.Expect) {
-		if p.Generation() == generation { // otherwise they may describe other records
-			x.Epoch = epochs
+	start := h.log.localStart()
+	for _, s := range h.log.From(start) {
+		for _, hole := range s.Holes() {
+			if hole.To > max(hole.From, start) {
+				list = append(list, damageOf(s, hole, start))
+			}
 		}
 	}
+	if len(list) == 0 {
+		h.healthyAt.Store(found)
+	}
+	return list
 }
 
-// markLost turns the segments whose log files have been removed into holes, and reports whether there were any.
-func (p *Partition) markLost() (marked bool) {
-	p.changing.Lock()
-	defer p.changing.Unlock()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.Err() != nil {
-		return false
-	}
-	for _, s := range p.log.Segments() {
-		x, _ := (segmentOwner{p}).Expect(s)
-		if _, err := p.log.fs().Stat(s.LogPath()); !errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
-		if s.MarkLost(x.End) != nil { // the whole directory is gone
-			return false
-		}
-		p.log.markDirtyLocked()
-		marked = true
-		(segmentOwner{p}).HolesChanged(s)
-		if s == p.log.Active() && s.Size() > 0 && p.rollLocked(p.LogEndOffset()) != nil {
-			return false
-		}
-	}
-	return marked
+func (h *holeTracker) any() bool { return len(h.all()) > 0 }
+
+func damageOf(s *segment.Segment, h segment.Hole, start int64) Damage {
+	return Damage{From: max(h.From, start), To: h.To, File: s.LogPath(), Cause: h.Cause, Unreadable: h.Unreadable}
 }
 
-// newestTime returns the largest time that the records of a segment may have, in ms. Those of a hole at its end are taken to be as
-// new as the next good batch, so that retention never deletes from other replicas what this one has merely lost.
-func (p *Partition) newestTime(s *segment.Segment) (int64, error) {
+// in returns the holes that overlap the offsets from from up to to.
+func (h *holeTracker) in(from, to int64) []Damage {
+	return slices.DeleteFunc(h.all(), func(d Damage) bool { return d.To <= from || d.From >= to })
+}
+
+// errorIn returns a *DamageError for the first of those holes, or nil.
+func (h *holeTracker) errorIn(from, to int64) error {
+	if list := h.in(from, to); len(list) > 0 {
+		return &DamageError{list[0]}
+	}
+	return nil
+}
+
+// errorJustBefore returns a *DamageError if no good record lies between a hole and an offset. Say that a search by time finds offset 200,
+// and 100 to 199 are lost. The right answer may be any of those.
+func (h *holeTracker) errorJustBefore(offset int64) error {
+	list := h.in(0, offset)
+	if len(list) == 0 {
+		return nil
+	}
+	d := list[len(list)-1]
+	next, ok, err := h.log.firstBatchFrom(d.To)
+	for ok && next.IsControl() && next.BaseOffset < offset { // Markers have the broker's time, not the producers'.
+		next, ok, err = h.log.firstBatchFrom(next.LastOffset() + 1)
+	}
+	if err != nil || (ok && next.BaseOffset < offset) {
+		return err
+	}
+	return &DamageError{d}
+}
+
+// newestTime returns the largest time that the records of a segment may have, in ms. Say that offsets 0 to 49 are a month old, and that 50
+// to 99 are lost. Those count as being as new as offset 100. Otherwise retention would move the log start to 100, and the other replicas
+// would delete good copies of records that may be from yesterday.
+func (h *holeTracker) newestTime(s *segment.Segment) (int64, error) {
 	newest, _, err := s.MaxTime()
 	holes := s.Holes()
 	if err != nil || len(holes) == 0 || holes[len(holes)-1].End < s.Size() { // mutant: expire-hole
 		return newest, err
 	}
-	next, ok, err := p.log.firstBatchFrom(holes[len(holes)-1].To)
+	next, ok, err := h.log.firstBatchFrom(holes[len(holes)-1].To)
 	if !ok {
 		return math.MaxInt64, err
 	}
 	return max(newest, next.MaxTimestamp), nil
 }
+
+func endsWithHole(s *segment.Segment) bool {
+	holes := s.Holes()
+	return len(holes) > 0 && holes[len(holes)-1].End >= s.Size()
+}
+
+// beginOpen accepts every gap, until a manifest or the log end gives a limit.
+func (h *holeTracker) beginOpen() {
+	h.atOpen = &knownAtOpen{}
+	h.setGapsBelow(math.MaxInt64)
+}
+
+func (h *holeTracker) endOpen()        { h.atOpen = nil }
+func (h *holeTracker) isOpening() bool { return h.atOpen != nil }
+
+// These three are only for Open; see knownAtOpen.
+func (h *holeTracker) expectLost(lost ...segment.Hole) {
+	h.atOpen.lost = append(h.atOpen.lost, lost...)
+}
+func (h *holeTracker) expectedLost() []segment.Hole { return h.atOpen.lost }
+func (h *holeTracker) expectTornFrom(base int64)    { h.atOpen.tornFrom = base }

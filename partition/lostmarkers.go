@@ -67,7 +67,7 @@ func (p *Partition) LostMarkers(d Damage, tier TierEnd) (LostMarkers, error) {
 func (m *markerSearch) openTransactions(tier TierEnd) (open []producer.Info, err error) {
 	p, offset := m.p, m.d.From
 	producers, err := m.replayFrom(tier)
-	if err == nil && len(p.damageIn(0, m.tierEnd)) == 0 { // Only the log has the transactions that were compacted before their upload.
+	if err == nil && len(p.holes.in(0, m.tierEnd)) == 0 { // Only the log has the transactions that were compacted before their upload.
 		producers, err = p.producersAt(offset)
 	}
 	if err != nil {
@@ -169,7 +169,7 @@ func (m *markerSearch) loadIndex(h segment.Hole) (err error) {
 
 // decide adds the marker that a transaction needs, if any.
 func (m *markerSearch) decide(txn producer.Info) error {
-	if earlier := m.p.damageIn(max(txn.TxnFirstOffset, m.tierEnd), m.d.From); len(earlier) > 0 && m.tierEnd < m.d.From {
+	if earlier := m.p.holes.in(max(txn.TxnFirstOffset, m.tierEnd), m.d.From); len(earlier) > 0 && m.tierEnd < m.d.From {
 		return fmt.Errorf("a transaction also runs through the damage at offset %d, which must be repaired or given up first", earlier[0].From)
 	}
 	marker := func(commit bool) record.Batch {
@@ -227,7 +227,7 @@ func (p *Partition) sequelOf(txn producer.Info, d Damage) (q sequel, err error) 
 	now, known := p.mu.producers.Get(txn.ProducerID)
 	end := p.LogEndOffset()
 	p.mu.Unlock()
-	later := p.damageIn(d.To, end)
+	later := p.holes.in(d.To, end)
 	if len(later) > 0 {
 		end = later[0].From
 	}

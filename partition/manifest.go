@@ -183,10 +183,10 @@ func (p *Partition) allowGapsLocked(below int64) error {
 	if below <= before {
 		return nil
 	}
-	p.checks.gapsBelow.Store(below)
+	p.holes.setGapsBelow(below)
 	err := p.manifest.weaken(p.describeLocked(p.RecoveryPoint()))
 	if err != nil {
-		p.checks.gapsBelow.Store(before)
+		p.holes.setGapsBelow(before)
 	}
 	return err
 }

@@ -26,13 +26,14 @@ func Open(ctx context.Context, o Options) (*Partition, error) {
 		o.FS = vfs.OS{}
 	}
 	p := &Partition{
-		expiration:  o.ProducerIDExpiration,
-		needsUpkeep: o.NeedsUpkeep, pointDue: o.PointDue, newIDs: o.ProducersAdded, damaged: o.Damaged, setAside: o.SetAside,
+		expiration: o.ProducerIDExpiration,
+		pointDue:   o.PointDue, newIDs: o.ProducersAdded, setAside: o.SetAside,
 	}
-	p.log.init(&o, segmentOwner{p})
+	p.asOwner = segmentOwner{&p.holes, &p.checks, &p.upkeep, o.Damaged}
+	p.log.init(&o, &p.asOwner)
 	p.manifest.log, p.snapshots.log, p.pointFile.log = &p.log, &p.log, &p.log
-	p.LimitGaps(math.MaxInt64)
-	p.mu.upkeep = true // the owner calls Upkeep after Open
+	p.holes.init(&p.log)
+	p.upkeep.init(&p.log, o.NeedsUpkeep)
 	err := opener{p}.open(ctx, &o)
 	if err == nil {
 		err = opener{p}.finishDamage(ctx)
@@ -44,6 +45,7 @@ func Open(ctx context.Context, o Options) (*Partition, error) {
 		openUnverified(p, p.checks.opening.skipped, p.checks.opening.otherFiles)
 	}
 	p.checks.opening = nil
+	p.holes.endOpen()
 	if err != nil {
 		p.log.release()
 		return nil, fmt.Errorf("open %s: %w", o.TP, err)
@@ -103,7 +105,7 @@ func (p opener) open(ctx context.Context, o *Options) (err error) {
 			return err
 		}
 		paths, err := p.log.StartAt(start)
-		p.scheduleDeleteLocked(paths)
+		p.upkeep.removeLaterLocked(paths)
 		if err != nil {
 			return err
 		}
@@ -125,7 +127,7 @@ func keepProducers(p, original *Partition) {
 
 // finishDamage handles the damage that has ended since the last run, and that which only this Open can know of.
 func (p opener) finishDamage(ctx context.Context) error {
-	if err := p.adoptPutBack(ctx); err != nil || !p.checks.opening.endInDoubt || len(p.Damage()) == 0 {
+	if err := p.adoptPutBack(ctx); err != nil || !p.checks.opening.endInDoubt || !p.holes.any() {
 		return err
 	}
 	p.mu.Lock()
@@ -150,7 +152,7 @@ func (p opener) openFiles(o *Options) (*manifest, error) {
 	}
 	p.checks.opening = &opening{synced: o.RecoveryPoint, endInDoubt: o.EndInDoubt, progress: o.Progress, otherFiles: others}
 	p.checks.opening.hasPoint = slices.Contains(others, seglog.PointFile)
-	p.checks.gapsBelow.Store(math.MaxInt64) // both are lowered to the log end
+	p.holes.beginOpen()
 	p.mu.epochsFrom = math.MaxInt64
 	p.snapshots.find(others)
 	p.adoptSamples(m)
@@ -181,26 +183,27 @@ func (p opener) openFiles(o *Options) (*manifest, error) {
 // expect notes what the log must hold from its local start on, and which of that is missing. m may be nil.
 func (p opener) expect(m *manifest, o *Options, start int64) error {
 	opening, first := p.checks.opening, p.FirstSegmentBase()
-	opening.unscanned, opening.afterKafka = p.log.Active().Base(), m == nil && o.AfterKafka
+	p.holes.expectTornFrom(p.log.Active().Base())
+	opening.afterKafka = m == nil && o.AfterKafka
 	if m != nil {
 		p.deletedBelow.Store(min(m.DeletedBelow, m.Start))
-		p.checks.gapsBelow.Store(m.GapsBelow)
+		p.holes.setGapsBelow(m.GapsBelow)
 		p.checks.manifestDue.Store(m.Swap.To > 0)
 		opening.end, opening.synced = m.End, max(m.End, o.RecoveryPoint)
-		opening.lost = m.lostSegments(&p.log) // mutant: ignore-short-segment
-		opening.lost = append(opening.lost, m.stillLost(&p.log)...)
+		p.holes.expectLost(m.lostSegments(&p.log)...) // mutant: ignore-short-segment
+		p.holes.expectLost(m.stillLost(&p.log)...)
 	}
 	unlisted := !p.manifest.tried.Load()
 	if m != nil && !unlisted { // A summary only gives suspects.
 		opening.knownDamage = m.Damage
 	}
 	if unlisted && !o.AfterKafka {
-		opening.lost = append(opening.lost, p.lostTails(min(opening.synced, p.GapsBelow()))...)
+		p.holes.expectLost(p.lostTails(min(opening.synced, p.GapsBelow()))...)
 	}
 	if first <= start {
 		return nil
 	}
-	opening.lost = append(opening.lost, segment.Hole{From: start, To: first})
+	p.holes.expectLost(segment.Hole{From: start, To: first})
 	// Without a list of the segments, after a crash the empty segment would look like the work of compaction.
 	if m == nil {
 		m = p.manifestFrom(seglog.Summary{Start: start, End: start, GapsBelow: math.MaxInt64})
@@ -238,7 +241,7 @@ func (p opener) finishOpen(o *Options, start, end, scannedFrom, doubtFrom int64)
 		p.mu.epochsUnsaved = true
 	}
 	if p.GapsBelow() == math.MaxInt64 { // Any other offset above the end shows that the copy of a compacted log is unfinished.
-		p.checks.gapsBelow.Store(end)
+		p.holes.setGapsBelow(end)
 	}
 	p.mu.epochsFrom = min(p.mu.epochsFrom, end)
 	if err := p.findLost(); err != nil {
@@ -260,7 +263,7 @@ func (p opener) finishOpen(o *Options, start, end, scannedFrom, doubtFrom int64)
 	// read the log a second time.
 	pt := points{p.Partition}.forRecovery()
 	otherStart := len(p.snapshots.between(0, scannedFrom)) != len(p.snapshots.between(0, hw)) || (pt != nil && pt.End > hw)
-	if scannedFrom == model.NoOffset || len(p.Damage()) > 0 || otherStart {
+	if scannedFrom == model.NoOffset || p.holes.any() || otherStart {
 		if err := p.loadProducersLocked(hw, end); err != nil {
 			return err
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/partition/epoch"
 	"github.com/kbroker/kbroker/partition/producer"
 	"github.com/kbroker/kbroker/partition/seglog"
@@ -18,14 +19,15 @@ import (
 
 // Partition is one replica's log. All methods are safe for concurrent use. Readers take no lock.
 type Partition struct {
-	log localLog
+	log     localLog
+	holes   holeTracker
+	upkeep  upkeep
+	asOwner segmentOwner
 	// expiration, needsUpkeep, pointDue, newIDs, damaged and setAside are those of Options.
-	expiration  time.Duration
-	needsUpkeep func()
-	pointDue    func()
-	newIDs      func(n int)
-	damaged     func()
-	setAside    func(from, to int64, batches io.Reader, size int64) error
+	expiration time.Duration
+	pointDue   func()
+	newIDs     func(n int)
+	setAside   func(from, to int64, batches io.Reader, size int64) error
 
 	manifest  manifestFiles
 	snapshots snapshotFiles
@@ -60,14 +62,12 @@ type Partition struct {
 		epochsUnsaved bool
 		closed        bool
 		hasKeptBytes  bool // there may be files of bad bytes
-		upkeep        bool // the owner knows that Upkeep has something to do
 		// jitter is the active segment's share of segment.jitter.ms, in [0, 1). A share stays valid when the settings change.
 		jitter float32
 		// rollBase is when the active segment was begun, in Unix ms, for rolling by time when its records carry none.
-		rollBase      int64
-		pendingDelete pendingFiles
-		flushed       time.Time
-		closing       *closing // nil before BeginClose
+		rollBase int64
+		flushed  time.Time
+		closing  *closing // nil before BeginClose
 	}
 }
 
@@ -82,7 +82,7 @@ func (p *Partition) SetConfig(c *config.Topic) {
 	if old := p.log.swapConfig(c); c.FlushInterval < old.FlushInterval { // records that are already written may be due now
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.needsUpkeepLocked()
+		p.upkeep.requestLocked()
 	}
 }
 
@@ -262,41 +262,6 @@ func (p *Partition) flushedLocked(point *syncedEnd, b *bounds) {
 	p.journal.advance(point, b)
 }
 
-// Upkeep does the timed work. It removes the files of dropped segments whose delay has passed, rebuilds indexes that a
-// read has found wrong, and reports whether flush.ms or new damage requires a flush. If more is set, it must be called
-// again later. Otherwise it has no work until Options.NeedsUpkeep is called.
-func (p *Partition) Upkeep(now time.Time) (flushDue, more bool) {
-	pendingDelete, flushDue, more := p.collectUpkeep(now)
-	for _, path := range pendingDelete { // outside the lock, because removing a large file is slow
-		_ = p.log.fs().Remove(path) // a file that stays is removed by the next start
-	}
-	if p.Err() != nil {
-		return flushDue, more
-	}
-	_, _ = p.rebuildIndexes() // it is tried again, or the partition is offline
-	return flushDue || p.checks.manifestDue.Load(), more || p.checks.indexesDue.Load()
-}
-
-func (p *Partition) collectUpkeep(now time.Time) (pendingDelete []string, flushDue, more bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.mu.closed {
-		return nil, false, false
-	}
-	pendingDelete = p.mu.pendingDelete.popDue(now)
-	interval := p.Config().FlushInterval
-	unflushed := interval != math.MaxInt64 && p.Durability().End() < p.LogEndOffset()
-	p.mu.upkeep = unflushed || len(p.mu.pendingDelete.all()) > 0
-	return pendingDelete, unflushed && now.Sub(p.lastSyncLocked()) >= interval, p.mu.upkeep
-}
-
-func (p *Partition) needsUpkeepLocked() {
-	if !p.mu.upkeep && p.needsUpkeep != nil {
-		p.mu.upkeep = true
-		p.needsUpkeep()
-	}
-}
-
 // Abandon takes a log that is being deleted out of use. Reads in progress finish; later calls get ErrDeleted. Once it has returned,
 // nothing that is still running touches the folder (partition.P13).
 func (p *Partition) Abandon() {
@@ -306,4 +271,40 @@ func (p *Partition) Abandon() {
 	p.log.Retire()
 	p.mu.Unlock()
 	p.log.fs().Revoke(ErrDeleted)
+}
+
+// checks is the state of the detection of damage. Segments use it in the middle of any read, so none of it needs the log's locks.
+type checks struct {
+	// indexesDue and manifestDue ask for work that a reader cannot do itself.
+	manifestDue atomic.Bool
+	// rebuilding is held while indexes are rebuilt. Lock order: rebuilding, then changing.
+	rebuilding sync.Mutex
+	opening    *opening // nil once Open has returned
+	abortFree  atomic.Pointer[abortFree]
+	unsettled  atomic.Pointer[unsettled]
+	unverified atomic.Pointer[Unverified]
+}
+
+// epochsOnRecordLocked returns a segment.Expect.Epoch for the records that the log has now.
+func (p *Partition) epochsOnRecordLocked() func(int64) (int32, bool) {
+	epochs, from, end := p.mu.epochs.Clone(), p.mu.epochsFrom, p.LogEndOffset()
+	return func(offset int64) (int32, bool) {
+		if offset >= end { // appended since
+			return model.NoEpoch, false
+		}
+		e := epochs.At(offset)
+		return e, e >= 0 && offset >= from
+	}
+}
+
+// withEpochs adds the leader epochs to what a check expects. Reads leave them out, because they need the lock.
+func (p *Partition) withEpochs() func(*segment.Expect) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	epochs, generation := p.epochsOnRecordLocked(), p.Generation()
+	return func(x *segment.Expect) {
+		if p.Generation() == generation { // otherwise they may describe other records
+			x.Epoch = epochs
+		}
+	}
 }

@@ -21,7 +21,7 @@ func (ps points) openLocked() error {
 	if !o.hasPoint {
 		return nil
 	}
-	if pt := readPoint(p.log.fs(), p.log.dir()); pt != nil && !o.afterKafka && len(o.lost) == 0 {
+	if pt := readPoint(p.log.fs(), p.log.dir()); pt != nil && !o.afterKafka && len(p.holes.expectedLost()) == 0 {
 		if pt.in = p.log.From(pt.Base)[0]; !pt.in.Provisional() && pt.Fits(pt.in) {
 			o.point = pt
 			p.pointFile.saved.Store(new(pt.place()))

@@ -48,7 +48,7 @@ func (ps points) stateBytesLocked() int64 { return producerBytes * int64(ps.p.mu
 
 // dueLocked reports whether the durable point should advance. What is derived from a damaged log may be wrong (partition.P9).
 func (ps points) dueLocked() bool {
-	return ps.backlog() > ps.stateBytesLocked() && !ps.p.log.isOffline() && len(ps.p.Damage()) == 0
+	return ps.backlog() > ps.stateBytesLocked() && !ps.p.log.isOffline() && !ps.p.holes.any()
 }
 
 // sinceNewestLocked returns the bytes of the active segment that no point covers.
@@ -126,7 +126,7 @@ func (ps points) loadLocked(into *producer.State, above, limit int64) (at int64,
 			return 0, false
 		}
 	}
-	if pt == nil || pt.End <= above || len(p.Damage()) > 0 {
+	if pt == nil || pt.End <= above || p.holes.any() {
 		return 0, false
 	}
 	return pt.End, pt.loadProducers(into) == nil

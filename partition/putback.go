@@ -83,7 +83,7 @@ func (p opener) deriveAgain(ctx context.Context, s *segment.Segment) error {
 	if err != nil {
 		return err
 	}
-	x, _ := (segmentOwner{p.Partition}).Expect(s) // nothing else changes the log yet
+	x, _ := p.holes.expect(s) // nothing else changes the log yet
 	r := repair{p: p.Partition, want: offsetRange{s.Base(), x.End}, end: x.End, generation: p.Generation(), producers: producers}
 	return r.correctFrom(ctx, s.Base())
 }

@@ -57,7 +57,7 @@ const lockFreeAttempts = 3
 // Errors are handled as ioFailed says.
 func (p *Partition) readConsistent(run func(*view) error, undo func()) error {
 	for rebuilds := 0; ; {
-		found := p.checks.found.Load()
+		found := p.holes.foundCount()
 		err := p.readUnchanged(run, undo)
 		switch {
 		case err == nil || protocolError(err):
@@ -70,7 +70,7 @@ func (p *Partition) readConsistent(run func(*view) error, undo func()) error {
 			}
 			rebuilds++
 		case errors.Is(err, fs.ErrNotExist) && p.markLost():
-		case p.checks.found.Load() == found:
+		case p.holes.foundCount() == found:
 			return p.log.ioFailed(err)
 		}
 	}
@@ -260,28 +260,11 @@ func (p *Partition) OffsetForTime(ms, upper int64) (found TimedOffset, ok bool, 
 			return err
 		}
 		if ok {
-			return p.damageBefore(found.Offset)
+			return p.holes.errorJustBefore(found.Offset)
 		}
-		return p.damageBefore(min(upper, v.b.LogEnd))
+		return p.holes.errorJustBefore(min(upper, v.b.LogEnd))
 	}, func() {})
 	return found, ok, err
-}
-
-// damageBefore returns the error for damage that is followed by no good record below an offset.
-func (p *Partition) damageBefore(offset int64) error {
-	list := p.damageIn(0, offset)
-	if len(list) == 0 {
-		return nil
-	}
-	d := list[len(list)-1]
-	next, ok, err := p.log.firstBatchFrom(d.To)
-	for ok && next.IsControl() && next.BaseOffset < offset { // markers have the broker's time, not the producers'
-		next, ok, err = p.log.firstBatchFrom(next.LastOffset() + 1)
-	}
-	if err != nil || ok && next.BaseOffset < offset {
-		return err
-	}
-	return &DamageError{d}
 }
 
 func (v *view) offsetForTime(ms, upper int64) (found TimedOffset, ok bool, err error) {

@@ -57,7 +57,7 @@ func (p editor) findCut(s *segment.Segment, now time.Time, least int64) (at segm
 	if at, _, err = s.Find(keep); err != nil {
 		return at, err
 	}
-	if damaged := p.damageBefore(at.Header.BaseOffset) != nil; damaged { // other replicas may have to keep the lost records
+	if damaged := p.holes.errorJustBefore(at.Header.BaseOffset) != nil; damaged { // other replicas may have to keep the lost records
 		at = segment.Found{}
 	}
 	return at, nil

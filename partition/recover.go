@@ -15,10 +15,6 @@ import (
 
 // opening is what Open knows about a log before it has read it.
 type opening struct {
-	// unscanned is the base offset from which segments may have a torn tail that is not cut yet.
-	unscanned int64
-	// lost are the offsets that the manifest shows to be damaged or missing.
-	lost []segment.Hole
 	// knownDamage is manifest.Damage.
 	knownDamage [][2]int64
 	// end is the offset that the log must reach. Bad bytes below synced are damage; only the manifest proves that records are missing,
@@ -71,7 +67,8 @@ func (p opener) unsynced(start int64) []*segment.Segment {
 func (p opener) recover(ctx context.Context, start int64) (end int64, err error) {
 	segs, o := p.log.Segments(), p.checks.opening
 	first := len(segs) - len(p.unsynced(start))
-	o.unscanned, o.scannedFrom = segs[first].Base(), segs[first].Base()
+	p.holes.expectTornFrom(segs[first].Base())
+	o.scannedFrom = segs[first].Base()
 	for i, s := range segs[:first] {
 		// The indexes that the manifest covers are checked when they are first used, as after a clean stop.
 		if segs[i+1].Base() > p.manifest.end && !s.IndexSane() {
@@ -169,11 +166,6 @@ func (p opener) rollAfterHole(end int64) error {
 	return p.log.SyncProvisional()
 }
 
-func endsWithHole(s *segment.Segment) bool {
-	holes := s.Holes()
-	return len(holes) > 0 && holes[len(holes)-1].End >= s.Size()
-}
-
 // tinyLog is the size in bytes below which opening a log's files costs more than scanning them.
 const tinyLog = 16 << 10
 
@@ -197,7 +189,7 @@ var errTorn = errors.New("a torn tail")
 func (p opener) scan(segs []*segment.Segment, checker *segment.Checker, buf []byte) (end int64, torn bool, err error) {
 	s, o := segs[0], p.checks.opening
 	mayBeTorn := len(segs) == 1 || segs[1].Provisional() || o.afterKafka
-	x := segment.Expect{Start: p.LogStartOffset(), GapsBelow: p.GapsBelow(), Size: -1, Lost: o.lost, Epoch: p.epochInRecovery}
+	x := segment.Expect{Start: p.LogStartOffset(), GapsBelow: p.GapsBelow(), Size: -1, Lost: p.holes.expectedLost(), Epoch: p.epochInRecovery}
 	if !mayBeTorn {
 		x.End, x.Size = segs[1].Base(), s.Size()
 	}
@@ -299,7 +291,7 @@ func (p opener) recordHolesLocked(s *segment.Segment, holes []segment.Hole) {
 		return
 	}
 	s.SetHoles(holes)
-	(segmentOwner{p.Partition}).HolesChanged(s)
+	p.asOwner.HolesChanged(s)
 	if end := holes[len(holes)-1].To; end > p.checks.opening.end { // an epoch may have begun in a hole
 		p.mu.epochsFrom = max(p.mu.epochsFrom, end)
 	}
@@ -326,10 +318,9 @@ func (p opener) syncRecovered() error {
 
 // findLost examines the segments in which the manifest shows damage, once the end of the log is known.
 func (p opener) findLost() error {
-	o := p.checks.opening
-	o.unscanned = math.MaxInt64
+	p.holes.expectTornFrom(math.MaxInt64)
 	epochs, examined := p.epochsOnRecordLocked(), map[*segment.Segment]bool{}
-	for _, h := range o.lost {
+	for _, h := range p.holes.expectedLost() {
 		if h.To <= p.LocalStart() {
 			continue
 		}

@@ -43,7 +43,7 @@ func (p *Partition) newReindexing(s *segment.Segment, producers *producer.State)
 
 // advance reads up to the present end of the segment. It takes no lock.
 func (r *reindexing) advance() error {
-	x, ok := (segmentOwner{r.p}).Expect(r.s)
+	x, ok := r.p.holes.expect(r.s)
 	if !ok {
 		return seglog.ErrChanged
 	}
@@ -125,7 +125,7 @@ func (p *Partition) reindex(s *segment.Segment, producers *producer.State, then 
 func (p *Partition) rebuildIndexes() (n int, err error) {
 	p.checks.rebuilding.Lock()
 	defer p.checks.rebuilding.Unlock()
-	if !p.checks.indexesDue.Swap(false) {
+	if !p.upkeep.takeIndexesDue() {
 		return 0, nil
 	}
 	for _, s := range p.log.Segments() {
@@ -140,9 +140,9 @@ func (p *Partition) rebuildIndexes() (n int, err error) {
 		case err == nil:
 			n++
 		case errors.Is(err, seglog.ErrChanged) || s.Retired():
-			p.checks.indexesDue.Store(true)
+			p.upkeep.markIndexesDue()
 		default:
-			p.checks.indexesDue.Store(true)
+			p.upkeep.markIndexesDue()
 			return n, p.log.ioFailed(err)
 		}
 	}

@@ -104,7 +104,7 @@ func (r *repair) run(ctx context.Context) error {
 // sealDamaged finds the damaged segment, and rolls it if it is the active one.
 func (r *repair) sealDamaged() error {
 	p := r.p
-	damage := p.damageIn(r.want.from, r.want.to)
+	damage := p.holes.in(r.want.from, r.want.to)
 	if len(damage) == 0 {
 		return errors.Join(p.Err(), seglog.ErrChanged)
 	}
@@ -121,7 +121,7 @@ func (r *repair) sealDamaged() error {
 func (r *repair) rewrite(ctx context.Context) (err error) {
 	p := r.p
 	checker := r.old.NewChecker()
-	x, ok := (segmentOwner{p}).Expect(r.old)
+	x, ok := p.holes.expect(r.old)
 	if !ok || r.old == p.log.Active() {
 		return seglog.ErrChanged
 	}

@@ -24,7 +24,7 @@ func (p *Partition) loadProducersLocked(limit, end int64) error {
 		return err
 	}
 	// A snapshot behind a hole knows more than a replay across it (partition.P9).
-	for _, d := range slices.Backward(p.damageIn(from, end)) {
+	for _, d := range slices.Backward(p.holes.in(from, end)) {
 		if behind := p.snapshots.between(max(d.To, limit+1), end); len(behind) > 0 {
 			return p.loadProducersLocked(behind[0], end)
 		}
@@ -95,7 +95,7 @@ func (p *Partition) firstTxnBatch(id, from int64) (at int64, ok bool, err error)
 		if err != nil {
 			return 0, false, err
 		}
-		if len(p.damageIn(from, from+1)) > 0 {
+		if len(p.holes.in(from, from+1)) > 0 {
 			return from, true, nil
 		}
 		if !any {

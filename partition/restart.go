@@ -60,7 +60,7 @@ func (v *view) snapshot(offset int64) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if damage := v.p.damageIn(s.Base(), offset); len(damage) > 0 && s.Base() < offset {
+	if damage := v.p.holes.in(s.Base(), offset); len(damage) > 0 && s.Base() < offset {
 		return nil, &DamageError{damage[0]}
 	}
 	return producers.AppendSnapshot(nil), nil
@@ -120,7 +120,7 @@ func (p committer) restartLocked(start StartPoint) error {
 	}
 	p.log.markDirtyLocked()
 	p.mu.epochsFrom, p.mu.rollBase = 0, time.Now().UnixMilli()
-	p.checks.gapsBelow.Store(0)
+	p.holes.setGapsBelow(0)
 	p.recovery.Store(start.Offset)
 	p.journal.truncate(0)
 	b := &bounds{Offsets: Offsets{LogStart: start.LogStart, LogEnd: start.Offset}, activeBase: start.Offset}
@@ -177,7 +177,7 @@ func (plan *restartPlan) applyLocked(p *Partition) error {
 // emptyLocked leaves one empty segment at an offset, with the plan's producers and epochs.
 func (plan *restartPlan) emptyLocked(p *Partition, logStart, offset int64) error {
 	paths, err := p.log.StartAt(offset)
-	p.scheduleDeleteLocked(paths)
+	p.upkeep.removeLaterLocked(paths)
 	if err == nil {
 		err = p.snapshots.dropAbove(-1)
 	}

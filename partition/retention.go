@@ -129,7 +129,7 @@ func (keep retention) due(p *Partition, s *segment.Segment, excess int64) (bool,
 	if old, err := keep.tierHasExpired(p, s); !old {
 		return false, err
 	}
-	newest, err := p.newestTime(s)
+	newest, err := p.holes.newestTime(s)
 	if err != nil {
 		return false, err
 	}

@@ -80,7 +80,7 @@ func (w *scrubPass) step(c *ScrubCursor, maxBytes int64, res *ScrubResult) (err 
 			return err
 		}
 	}
-	x, ok := (segmentOwner{p}).Expect(w.s)
+	x, ok := p.holes.expect(w.s)
 	if !ok {
 		return seglog.ErrChanged
 	}
@@ -148,7 +148,7 @@ func (w *scrubPass) finish() (rebuilt int, err error) {
 	defer p.updateManifest()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !w.fromStart || w.shape != p.log.editCount() || len(p.Damage()) > 0 || p.Err() != nil {
+	if !w.fromStart || w.shape != p.log.editCount() || p.holes.any() || p.Err() != nil {
 		return 0, nil
 	}
 	if w.next < w.goal {
@@ -158,7 +158,7 @@ func (w *scrubPass) finish() (rebuilt int, err error) {
 		p.checks.manifestDue.Store(true)
 	}
 	if p.GapsBelow() <= p.LogEndOffset() { // Otherwise it shows that the copy of a compacted log is unfinished.
-		p.checks.gapsBelow.Store(min(w.lastGap, p.GapsBelow()))
+		p.holes.setGapsBelow(min(w.lastGap, p.GapsBelow()))
 	}
 	if _, some := w.epochs.First(); w.epochsDiffer && some {
 		if err := (points{p}).discardLocked(everywhere); err != nil {

@@ -86,7 +86,7 @@ func (p *Partition) DropLocal(below int64) (freed int64, err error) {
 		if !c.tiered || c.mark.Tier != mark.Tier || base <= p.LocalStart() {
 			return nil
 		}
-		if p.Config().Tier.Leaving() && len(p.damageIn(0, base)) == 0 {
+		if p.Config().Tier.Leaving() && len(p.holes.in(0, base)) == 0 {
 			return nil
 		}
 		c.mark.LocalStart = base

@@ -39,7 +39,7 @@ func (p committer) truncateLocked(to int64) error {
 	if err == nil {
 		var paths []string
 		paths, err = p.log.TruncateTo(to)
-		p.scheduleDeleteLocked(paths)
+		p.upkeep.removeLaterLocked(paths)
 	}
 	if err == nil {
 		err = p.snapshots.dropAbove(to)

@@ -37,7 +37,7 @@ type verifiedRead struct {
 
 func (r *verifiedRead) run(p *Partition) error {
 	for {
-		found, epochs := p.checks.found.Load(), p.withEpochs()
+		found, epochs := p.holes.foundCount(), p.withEpochs()
 		var s *segment.Segment
 		err := p.readConsistent(func(v *view) error {
 			s = v.from(r.want.from)[0]
@@ -51,7 +51,7 @@ func (r *verifiedRead) run(p *Partition) error {
 		if examineErr != nil && !s.Retired() {
 			return p.log.ioFailed(examineErr)
 		}
-		if p.checks.found.Load() == found && !s.Retired() {
+		if p.holes.foundCount() == found && !s.Retired() {
 			return err
 		}
 	}
@@ -84,10 +84,10 @@ func (r *verifiedRead) read(v *view, s *segment.Segment, epochs func(*segment.Ex
 	if err != nil {
 		return err
 	}
-	x, _ := (segmentOwner{v.p}).Expect(s)
+	x, _ := v.p.holes.expect(s)
 	epochs(&x)
 	end := min(want.to, x.End, v.b.LogEnd)
-	if damage := v.p.damageIn(want.from, end); len(damage) > 0 {
+	if damage := v.p.holes.in(want.from, end); len(damage) > 0 {
 		end = damage[0].From
 		if end <= want.from {
 			return &DamageError{damage[0]}
@@ -137,7 +137,7 @@ func (p *Partition) Check(from, to int64) ([]Damage, error) {
 	for at := from; ; {
 		o := p.Offsets()
 		if at = max(at, p.LocalStart()); at >= min(to, o.LogEnd) {
-			return p.damageIn(from, to), p.Err()
+			return p.holes.in(from, to), p.Err()
 		}
 		_, next, err := p.ReadVerified(at, to, segment.ScanSize)
 		var damaged *DamageError

@@ -19,6 +19,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/coordinator/coordtest"
+	"github.com/kbroker/kbroker/protocol"
 )
 
 // world is the environment of a coordinator: its log, the brokers that write markers, and producer ids.
@@ -34,6 +35,8 @@ type world struct {
 	// refuse is the code that markers for a partition get; down makes requests fail.
 	refuse map[model.TopicPartition]*kerr.Error
 	down   bool
+	// accept, when set, appends a marker to a partition, or refuses it.
+	accept func(model.TopicPartition, model.Marker) error
 	// written are the markers that partitions have taken, in order.
 	written  []mark
 	requests int
@@ -96,7 +99,8 @@ func (w *world) WriteTxnMarkers(_ context.Context, _ int32, q *kmsg.WriteTxnMark
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.requests++; w.down {
+	w.requests++
+	if w.down {
 		return nil, errors.New("broken pipe")
 	}
 	resp := kmsg.NewPtrWriteTxnMarkersResponse()
@@ -112,6 +116,9 @@ func (w *world) WriteTxnMarkers(_ context.Context, _ int32, q *kmsg.WriteTxnMark
 				rp.Partition = p
 				if e := w.refuse[tp]; e != nil {
 					rp.ErrorCode = e.Code
+				} else if w.accept != nil {
+					rp.ErrorCode = protocol.CodeOf(w.accept(tp, model.Marker{ProducerID: m.ProducerID, ProducerEpoch: m.ProducerEpoch,
+						CoordinatorEpoch: m.CoordinatorEpoch, Commit: m.Committed, TransactionVersion: int16(m.TransactionVersion)}))
 				} else {
 					w.written = append(w.written, mark{tp, coordinator.Producer{ID: m.ProducerID, Epoch: m.ProducerEpoch}, m.Committed, m.CoordinatorEpoch})
 				}

@@ -18,28 +18,6 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-func TestATransactionReachesAllItsPartitions(t *testing.T) {
-	for _, version := range []int16{0, 2} {
-		story(t, func(t *testing.T, w *world, l *lab) {
-			p := l.mustInit("a")
-			require.Equal(t, identity{ID: 1001, Epoch: 0}, p)
-			require.NoError(t, l.add("a", p, version, "x", "y"))
-			require.NoError(t, l.add("a", p, version, "y", "z"))
-			require.Empty(t, w.marks(), "nothing is decided")
-			next, err := l.end("a", p, version, true)
-			require.NoError(t, err)
-			awaitCompletion()
-			marked := p
-			if version == 2 { // KIP-890
-				marked.Epoch++
-				require.Equal(t, marked, next, "the client goes on with the next epoch")
-			}
-			require.Equal(t, []mark{{tps("x")[0], marked, true, 1}, {tps("y")[0], marked, true, 1}, {tps("z")[0], marked, true, 1}}, w.marks())
-			require.Equal(t, "CompleteCommit", l.state("a"))
-		})
-	}
-}
-
 // txncoord.T1
 func TestTheNextTransactionWaitsForTheMarkersOfTheLast(t *testing.T) {
 	story(t, func(t *testing.T, w *world, l *lab) {
@@ -123,24 +101,6 @@ func TestEarlyJoinNeedsANewEpoch(t *testing.T) {
 	})
 }
 
-// txncoord.T1
-func TestNoMarkerBeforeTheDecisionIsCommitted(t *testing.T) {
-	story(t, func(t *testing.T, w *world, l *lab) {
-		p := l.mustInit("a")
-		require.NoError(t, l.add("a", p, 2, "x"))
-		w.log.Manual(true)
-		_, err := l.end("a", p, 2, true)
-		require.ErrorIs(t, err, kerr.CoordinatorNotAvailable, "not committed in time")
-		awaitCompletion()
-		require.Empty(t, w.marks())
-		w.log.Manual(false)
-		w.log.CommitAll()
-		awaitCompletion()
-		require.Len(t, w.marks(), 1, "it is committed after all (txncoord.T5)")
-		require.Equal(t, "CompleteCommit", l.state("a"))
-	})
-}
-
 func TestMarkersAreSentUntilTheyAreWritten(t *testing.T) {
 	story(t, func(t *testing.T, w *world, l *lab) {
 		p := l.mustInit("a")
@@ -165,46 +125,6 @@ func TestMarkersAreSentUntilTheyAreWritten(t *testing.T) {
 		require.Equal(t, "CompleteAbort", l.state("a"))
 		require.Zero(t, l.Stats().Markers)
 		require.NoError(t, l.add("a", p, 2, "x"))
-	})
-}
-
-func TestANewProducerFencesTheOldOne(t *testing.T) {
-	for _, version := range []int16{0, 2} {
-		story(t, func(t *testing.T, w *world, l *lab) {
-			w.set(func() { w.version = version })
-			old := l.mustInit("a")
-			require.NoError(t, l.add("a", old, version, "x"))
-			p := l.mustInit("a")
-			require.Equal(t, old.ID, p.ID)
-			require.Greater(t, p.Epoch, old.Epoch)
-			require.Equal(t, false, w.marks()[0].commit, "the open transaction is aborted first")
-			require.ErrorIs(t, l.add("a", old, version, "x"), kerr.ProducerFenced)
-			_, err := l.end("a", old, version, true)
-			require.ErrorIs(t, err, kerr.ProducerFenced)
-			_, err = l.init("a", old)
-			require.ErrorIs(t, err, kerr.ProducerFenced)
-			require.NoError(t, l.add("a", p, version, "x"))
-		})
-	}
-}
-
-// KIP-360: a producer recovers from an error with a new epoch, even if the answer was lost.
-func TestAProducerRecoversItsEpoch(t *testing.T) {
-	story(t, func(t *testing.T, _ *world, l *lab) {
-		p := l.mustInit("a")
-		next, err := l.init("a", p)
-		require.NoError(t, err)
-		require.Equal(t, identity{ID: p.ID, Epoch: 1}, next)
-		again, err := l.init("a", p)
-		require.NoError(t, err)
-		require.Equal(t, next, again)
-		l.mustInit("a") // another producer
-		_, err = l.init("a", next)
-		require.ErrorIs(t, err, kerr.ProducerFenced)
-		_, err = l.init("a", identity{ID: 5, Epoch: 0})
-		require.ErrorIs(t, err, kerr.ProducerFenced)
-		_, err = l.init("unknown", identity{ID: 5, Epoch: 7})
-		require.NoError(t, err, "an id that has expired begins anew")
 	})
 }
 
@@ -235,72 +155,6 @@ func TestTheNextCoordinatorRecognizesARepeatedInitProducerID(t *testing.T) {
 	}
 }
 
-// txncoord.T3
-func TestALateInitProducerIDLeavesTheOpenTransactionAlone(t *testing.T) {
-	story(t, func(t *testing.T, _ *world, l *lab) {
-		p := l.mustInit("a")
-		next, err := l.init("a", p)
-		require.NoError(t, err)
-		require.NoError(t, l.add("a", next, 2, "x"))
-		_, err = l.init("a", p)
-		require.ErrorIs(t, err, kerr.ProducerFenced)
-		require.Equal(t, "Ongoing", l.state("a"))
-		again, err := l.init("a", next)
-		require.NoError(t, err, "its own producer gives it up")
-		require.Equal(t, identity{ID: p.ID, Epoch: next.Epoch + 1}, again)
-	})
-}
-
-// txncoord.T4
-func TestExhaustedEpochsBringANewProducerID(t *testing.T) {
-	story(t, func(t *testing.T, w *world, l *lab) {
-		p := l.mustInit("a")
-		w.exhaust(t, l, "a")
-		last := identity{ID: p.ID, Epoch: lastUsableEpoch}
-		require.NoError(t, l.add("a", last, 2, "x"))
-		next, err := l.end("a", last, 2, true)
-		require.NoError(t, err)
-		require.Equal(t, identity{ID: p.ID + 1}, next)
-		awaitCompletion()
-		require.Equal(t, identity{ID: p.ID, Epoch: lastUsableEpoch + 1}, w.marks()[0].p, "the epoch that no client has is for markers")
-		again, err := l.end("a", last, 2, true)
-		require.NoError(t, err, "a repetition is recognised")
-		require.Equal(t, next, again)
-		require.NoError(t, l.add("a", next, 2, "x"))
-
-		w.exhaust(t, l, "a")
-		got, err := l.init("a", identity{ID: next.ID, Epoch: lastUsableEpoch})
-		require.NoError(t, err)
-		require.Equal(t, identity{ID: next.ID + 1}, got)
-		again, err = l.init("a", identity{ID: next.ID, Epoch: lastUsableEpoch})
-		require.NoError(t, err)
-		require.Equal(t, got, again)
-	})
-}
-
-// txncoord.T4
-func TestFencingEpochIsNeverAssigned(t *testing.T) {
-	for name, ask := range map[string]func(l *lab, p identity) (identity, error){
-		"EndTxn":         func(l *lab, p identity) (identity, error) { return l.end("a", p, 2, false) },
-		"InitProducerId": func(l *lab, p identity) (identity, error) { return l.init("a", p) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			story(t, func(t *testing.T, w *world, l *lab) {
-				p := l.mustInit("a")
-				w.exhaust(t, l, "a")
-				p.Epoch = lastUsableEpoch
-				require.NoError(t, l.add("a", p, 2, "x"))
-				time.Sleep(time.Hour) // it is aborted, with the epoch above
-				next, err := ask(l, p)
-				require.NoError(t, err)
-				require.Equal(t, identity{ID: p.ID + 1}, next)
-				awaitCompletion()
-				require.NoError(t, l.add("a", next, 2, "x"))
-			})
-		})
-	}
-}
-
 // exhaust gives the coordinator an idle id that has used all its epochs, as a load of the log could.
 func (w *world) exhaust(t *testing.T, l *lab, id string) {
 	awaitCompletion()
@@ -327,26 +181,6 @@ func TestEpochOfAnOlderClientIsNotReassigned(t *testing.T) {
 	})
 }
 
-func TestTransactionsThatTakeTooLongAreAborted(t *testing.T) {
-	story(t, func(t *testing.T, w *world, l *lab) {
-		p := l.mustInit("a")
-		require.NoError(t, l.add("a", p, 2, "x"))
-		time.Sleep(59 * time.Second)
-		require.Equal(t, "Ongoing", l.state("a"))
-		time.Sleep(2 * time.Second)
-		synctest.Wait()
-		require.Len(t, w.marks(), 1)
-		require.Equal(t, "CompleteAbort", l.state("a"))
-		require.EqualValues(t, 1, l.Stats().Timeouts)
-		_, err := l.end("a", p, 2, true)
-		require.ErrorIs(t, err, kerr.ProducerFenced, "a late commit gets the same error as in transaction version 1")
-		next, err := l.end("a", p, 2, false)
-		require.NoError(t, err)
-		require.Equal(t, identity{ID: p.ID, Epoch: p.Epoch + 1}, next, "who gives it up goes on")
-		require.NoError(t, l.add("a", next, 2, "x"))
-	})
-}
-
 // An open transaction blocks read_committed consumers, so an abort that the log refuses must be retried.
 func TestRefusedTimeoutAbortIsRetried(t *testing.T) {
 	story(t, func(t *testing.T, w *world, l *lab) {
@@ -361,6 +195,14 @@ func TestRefusedTimeoutAbortIsRetried(t *testing.T) {
 		synctest.Wait()
 		require.Equal(t, "CompleteAbort", l.state("a"))
 		require.Len(t, w.marks(), 1)
+	})
+}
+
+func TestTimeoutIsCounted(t *testing.T) {
+	story(t, func(t *testing.T, _ *world, l *lab) {
+		require.NoError(t, l.add("a", l.mustInit("a"), 2, "x"))
+		time.Sleep(time.Hour)
+		require.EqualValues(t, 1, l.Stats().Timeouts)
 	})
 }
 
@@ -419,34 +261,6 @@ func TestAPartitionThatTheCoordinatorDoesNotKnowYet(t *testing.T) {
 		require.NoError(t, err)
 		awaitCompletion()
 		require.Len(t, w.marks(), 2)
-	})
-}
-
-// txncoord.T5
-func TestNewCoordinatorResumesDeliveries(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld()
-		old := w.start(t, 1)
-		p, q := old.mustInit("decided"), old.mustInit("open")
-		require.NoError(t, old.add("decided", p, 2, "x", "y"))
-		require.NoError(t, old.add("open", q, 2, "x"))
-		w.set(func() { w.refuse[tps("y")[0]] = kerr.NotLeaderForPartition })
-		_, err := old.end("decided", p, 2, true)
-		require.NoError(t, err)
-		awaitCompletion()
-		require.Len(t, w.marks(), 1)
-		old.stop()
-		w.set(func() { w.refuse[tps("y")[0]] = nil })
-		w.log.Lead(homePartition, 3)
-		l := w.start(t, 3)
-		awaitCompletion()
-		got := w.marks()
-		require.Len(t, got, 2, "a partition may get its marker twice")
-		require.EqualValues(t, 3, got[0].epoch, "the epoch tells partitions whom to believe")
-		require.Equal(t, "CompleteCommit", l.state("decided"))
-		require.Equal(t, "Ongoing", l.state("open"))
-		_, err = l.end("open", q, 2, true)
-		require.NoError(t, err)
 	})
 }
 

@@ -51,12 +51,15 @@ func (c *Coordinator) InitProducerID(ctx context.Context, q *kmsg.InitProducerID
 		req.expected = &coordinator.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}
 	}
 	p, err := c.initProducer(ctx, req)
-	if resp.ErrorCode = codeOf(err, q.Version, initFenced); err == nil {
+	resp.ErrorCode = codeOf(err, q.Version, initFenced)
+	if err == nil {
 		resp.ProducerID, resp.ProducerEpoch = p.ID, p.Epoch
 	}
 	return resp
 }
 
+// initProducer runs Shard.initProducer until it assigns a producer. With an open transaction, the first run aborts that, the second waits
+// for its markers, and the third assigns the epoch.
 func (c *Coordinator) initProducer(ctx context.Context, req *initRequest) (p coordinator.Producer, err error) {
 	err = c.retryConcurrent(ctx, func() error {
 		for {
@@ -107,7 +110,8 @@ func (c *Coordinator) EndTxn(ctx context.Context, q *kmsg.EndTxnRequest) *kmsg.E
 	}
 	req.askFirst = c.o.Fenced != nil
 	p, err := c.end(ctx, req)
-	if resp.ErrorCode = codeOf(err, q.Version, otherFenced); err == nil {
+	resp.ErrorCode = codeOf(err, q.Version, otherFenced)
+	if err == nil {
 		resp.ProducerID, resp.ProducerEpoch = p.ID, p.Epoch
 	}
 	return resp
@@ -130,7 +134,8 @@ func (c *Coordinator) end(ctx context.Context, req *endRequest) (coordinator.Pro
 		p, err = c.assignProducer(ctx, req.id, op)
 	}
 	if open, ok := errors.AsType[unsyncedError](err); ok {
-		if req.prepared, err = c.prepareCommit(ctx, req.id, open); err == nil {
+		req.prepared, err = c.prepareCommit(ctx, req.id, open)
+		if err == nil {
 			p, err = c.assignProducer(ctx, req.id, op)
 		}
 	}

@@ -105,7 +105,8 @@ func (c *Client) joinRemote(ctx context.Context, broker, home int32, m *Membersh
 		if code == kerr.UnknownTopicOrPartition.Code || code == kerr.OperationNotAttempted.Code {
 			code = kerr.CoordinatorNotAvailable.Code // the coordinator's metadata lags behind this broker's, so the producer must retry
 		}
-		if errs[i] = kerr.ErrorForCode(code); !ok {
+		errs[i] = kerr.ErrorForCode(code)
+		if !ok {
 			errs[i] = fmt.Errorf("the coordinator at broker %d said nothing about %s: %w", broker, tp, kerr.CoordinatorNotAvailable)
 		}
 	}

@@ -177,7 +177,9 @@ func (c *Coordinator) assignProducer(ctx context.Context, id string, op func(s *
 	return execute(ctx, c, id, run)
 }
 
-// execute runs an operation on the shard of a transactional id. Errors that only cause a retry skip the leadership check.
+// execute runs an operation on the shard of a transactional id, and returns once all that it has written or seen is committed. Before a
+// refusal, it confirms that this broker still leads: one that was replaced could otherwise fence a client on the strength of an old state.
+// Errors that only cause a retry skip that check.
 func execute[T any](ctx context.Context, c *Coordinator, id string, op func(*Shard, time.Time) (coordinator.Result, T, error)) (T, error) {
 	return coordinator.Write(ctx, c.rt, c.PartitionFor(id), func(s *Shard, now time.Time) (coordinator.Result, T, error) {
 		r, v, err := op(s, now)

@@ -3,18 +3,12 @@
 // in Kafka's record schema, and internal/coordinator runs it. It does not authorize requests or see the records of a transaction.
 // It is not meant for other programs, because it needs the rest of kbroker's broker.
 //
-//	Coordinator   kmsg requests in and out; finds the partition, fetches producer ids, waits     (coordinator.go, api_*.go)
-//	    |
-//	coordinator   one operation at a time per partition; append, replay, commit, timers
-//	    |
-//	Shard         pure: state, request, now -> records, answers, timers                          (shard.go, op_*.go)
-//	    |
-//	markerSender  sends markers to the partitions' leaders and retries until all are written     (markersender.go)
+// # A transaction
 //
-// A join is a leader's request to add its partitions to a transaction, or to verify that they are in it. Client takes joins to their
-// coordinators, and joinSender batches those for other brokers.
-//
-// The life of a transactional id:
+// An application names itself with a transactional id, and gets a producer id and an epoch for it. Comments write these as 7/5. Its
+// records go straight to their partitions, where read_committed consumers wait in front of them. One record in the coordinator's log then
+// decides the outcome for all partitions, and a marker in each tells its consumers. A higher epoch fences a producer: the coordinator and
+// the partitions that have seen it refuse the lower ones.
 //
 //	          partitions join               EndTxn, time is up, a new producer        every partition has its marker
 //	Empty ----------------------> Ongoing ------------------------------------> Prepare* ------------------------> Complete*
@@ -22,26 +16,53 @@
 //	  |                              +------------------------ partitions join ----------------------------------------+
 //	  +--------------------------------------- InitProducerId ----------------------------------------------------------+
 //
-// Kafka's state PrepareEpochFence is never written. Here one record both fences the producer and decides to abort.
+// In transaction version 2 (KIP-890), the epoch also grows with every transaction, so a late request cannot affect the next one. Older
+// clients keep their epoch, so the receiving broker has to refuse a late marker itself (internal/broker/markers.go).
+// Kafka's state PrepareEpochFence is never written: one record both fences the producer and decides to abort.
 //
-// In transaction version 2 (KIP-890) the epoch grows with every transaction, so a late request cannot affect the next one. A
-// repeated EndTxn is recognized by its previous epoch. For older clients, the receiving broker refuses late markers.
+// # Reading the code
 //
-// Invariants (tests cite them):
+// The stories in testdata/stories play the rules; begin with commit.txt and fencing.txt. The rules themselves are methods of Shard, which
+// is the state of one partition of the transaction topic. It has no clock or network, and returns the records to write.
 //
-//	txncoord.T1  A marker is sent only after the decision is committed. The next transaction of the same id begins only after every
-//	    partition has its marker.
+//	txn.go       the state of one transactional id
+//	op_init.go   InitProducerId: who gets an epoch, and who is fenced
+//	op_add.go    how a partition joins a transaction
+//	op_end.go    EndTxn, and how a repeated one is recognized
+//	decision.go  from the decision to the completion; timeouts; what a new coordinator resumes
+//	refusals.go  what an operation does when it would have to wait
+//	shard.go     how records become state; records.go has their format, and expiry.go deletes idle ids
+//
+// The rest surrounds it:
+//
+//	requests and waiting        coordinator.go, api_*.go
+//	markers                     markersender.go, markerrequest.go
+//	a leader's side of a join   client.go, joinsender.go
+//	after a restore             inherited.go
+//	beside release 0.5.0        synced.go
+//
+// # Locks
+//
+// A Shard has none, because internal/coordinator runs one operation at a time on it. An operation may take markerSender.mu. Under that
+// lock the sender looks up leaders, but it never calls a shard or sends a request. joinSender.mu is held with no other lock.
+//
+// # Invariants
+//
+// The reason for each one is in the file that it names.
+//
+//	txncoord.T1  A marker is sent only after the decision is committed (decision.go). The id begins no other transaction until every
+//	             partition that still exists has its marker (refusals.go).
 //	txncoord.T2  Only Replay changes replicated state, so a reload gives the same state. The exception is transaction.version 0,
-//	    whose records lack the tagged fields.
-//	txncoord.T3  A producer with an old epoch changes nothing.
-//	txncoord.T4  An epoch that a client has used is never assigned again. The highest epoch of a producer id is reserved for fencing.
-//	txncoord.T5  A decided transaction is always completed. Markers are retried until they are written or their partition is deleted,
-//	    and a new coordinator resumes the deliveries of the old one.
-//	txncoord.T6  A transaction that a load has found open is committed only after Options.Fenced has found no later epoch of its producer.
-//	    It is aborted as soon as Options.Fenced finds one, whether or not its producer asks for anything.
-//	txncoord.T7  A join shares a queue and a request only with joins for the same partition of the transaction topic. Producers that are
-//	    known to wait for their previous transaction have a separate queue.
-//	txncoord.T8  At kbroker.version 5 only, a transaction that includes a synced topic is committed only after its unsynced partitions have
-//	    committed a sync marker, and only if none of them may have lost records since it joined. It is complete only when its markers are
-//	    durable too (synced.go). At later levels, replicas have synced whatever they acknowledge of such a transaction.
+//	             whose records lack the tagged fields (shard.go).
+//	txncoord.T3  A client that another one has replaced changes nothing. One that has only missed its own last epoch may repeat its
+//	             request or recover (txn.go, op_init.go).
+//	txncoord.T4  No two clients get the same epoch of a producer id, and none gets the highest (txn.go).
+//	txncoord.T5  A decided transaction is always completed, by this coordinator or the next (decision.go, markersender.go).
+//	txncoord.T6  A transaction that a load has found open is committed only after Options.Fenced has found no later epoch of its
+//	             producer, and is aborted as soon as that finds one (inherited.go).
+//	txncoord.T7  A join shares a request only with joins that are likely to take as long (joinsender.go).
+//	txncoord.T8  At kbroker.version 5, a transaction that includes a synced topic is committed only after its other partitions have
+//	             synced, and only if none of them may have lost records. It is complete once its markers are durable too (synced.go).
+//
+// A comment that begins with "mutant:" marks a line that a test switches off, to show that the rule is needed.
 package txncoord

@@ -13,9 +13,11 @@ import (
 	"github.com/kbroker/kbroker/internal/coordinator"
 )
 
-// A transaction that a load has found open is inherited. It may come from a backup, and its partitions may have ended it since
-// (txncoord.T6). The coordinator asks them before a commit. It also asks while the transaction is open, because a replica that copies
-// a log after compaction or retention does not learn of the fenced epoch.
+// A transaction that a load has found open is inherited. After an ordinary failover it simply goes on. But the log may also come from a backup.
+// Say that the backup has the transaction of 7/5 open, and that a partition in tiered storage, which was not set back, has aborted it since and
+// knows epoch 6. A commit would reach only the other partitions, and consumers would read half of it. So the coordinator asks the partitions
+// before it commits, and aborts if one knows a later epoch (txncoord.T6). It also asks while the transaction is open, because a replica that
+// copies a log after compaction or retention does not learn of the fenced epoch.
 
 const (
 	// Most inherited transactions end by themselves before the first check.
@@ -84,10 +86,11 @@ func (c *Coordinator) watchInherited(ctx context.Context, id string) {
 
 // abortIfFenced aborts an inherited transaction if one of its partitions has fenced the producer.
 func (c *Coordinator) abortIfFenced(ctx context.Context, id string, open inheritedError) error {
-	if fenced, err := c.o.Fenced(ctx, open.producer.ID, open.producer.Epoch, open.partitions); !fenced {
+	fenced, err := c.o.Fenced(ctx, open.producer.ID, open.producer.Epoch, open.partitions)
+	if !fenced {
 		return err
 	}
-	_, err := execute(ctx, c, id, func(s *Shard, now time.Time) (_ coordinator.Result, none coordinator.Producer, _ error) {
+	_, err = execute(ctx, c, id, func(s *Shard, now time.Time) (_ coordinator.Result, none coordinator.Producer, _ error) {
 		return s.abortInherited(now, id, open.producer), none, nil
 	})
 	return err

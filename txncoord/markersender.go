@@ -49,7 +49,8 @@ const (
 // delivery tracks the markers of one decision.
 type delivery struct {
 	Decision
-	// home is the partition of the transaction topic that holds the decision. epoch is its leader epoch, the coordinator epoch.
+	// home is the partition of the transaction topic that holds the decision. epoch is its leader epoch, the coordinator epoch. A partition
+	// that has a marker of the next coordinator refuses a late one of this, which could otherwise end a later transaction.
 	home, epoch int32
 	// generation is the generation of home when the delivery began. A partition that is lost and regained delivers again.
 	generation uint64
@@ -81,8 +82,14 @@ func (m pendingMarker) syncs() bool {
 	return found
 }
 
-// markerSender sends markers until each partition has written its marker or is deleted (txncoord.T5). It batches them by broker and has one
-// request in flight per broker. Safe for concurrent use.
+// markerSender sends markers until each partition has written its marker or is deleted (txncoord.T5). It never gives up, however long a
+// partition is away: consumers may have read the transaction in the others, and would wait in this one for ever.
+//
+//	send --> route --> the leader's queue --> sendBatch --> finish --> complete, after the last marker
+//	           ^ |                               |
+//	           +-+-- retryLoop <-----------------+  no leader, no answer, or an error
+//
+// It has one request in flight for each broker. Safe for concurrent use.
 type markerSender struct {
 	leaders Leaders
 	markers Markers
@@ -157,7 +164,8 @@ func (s *markerSender) send(d *delivery) {
 func (s *markerSender) withdraw(d *delivery) (missing []model.TopicPartition) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if d.withdrawn = true; d.unwritten == 0 {
+	d.withdrawn = true
+	if d.unwritten == 0 {
 		return nil
 	}
 	slices.SortFunc(d.synced, comparePartitions)
@@ -185,7 +193,7 @@ func (s *markerSender) route(markers []pendingMarker) {
 			continue
 		}
 		switch broker, exists := s.leaders.Leader(m.tp); {
-		case !exists || m.tp.Topic == "":
+		case !exists || m.tp.Topic == "": // The partition is deleted, or only the completion is left to retry.
 			unneeded = append(unneeded, m)
 		case broker == model.NoLeader:
 			s.retryLocked(m, kerr.LeaderNotAvailable)
@@ -273,7 +281,8 @@ func (s *markerSender) finish(markers []pendingMarker) {
 		if m.onlySyncs() {
 			m.synced = append(m.synced, m.tp)
 		}
-		if m.unwritten--; m.unwritten == 0 {
+		m.unwritten--
+		if m.unwritten == 0 {
 			delivered = append(delivered, m.delivery)
 		}
 	}
@@ -301,7 +310,8 @@ func (s *markerSender) nextBatch(q *brokerQueue) []pendingMarker {
 	defer s.mu.Unlock()
 	n := min(len(q.markers), markersPerRequest)
 	batch := q.markers[:n:n]
-	if q.markers = q.markers[n:]; len(q.markers) == 0 {
+	q.markers = q.markers[n:]
+	if len(q.markers) == 0 {
 		q.markers = nil
 	}
 	return batch

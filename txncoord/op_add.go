@@ -11,6 +11,11 @@ import (
 	"github.com/kbroker/kbroker/internal/coordinator"
 )
 
+// Markers go only to the partitions that the coordinator knows of. Say that a late write reaches offset 100 of a partition after its
+// transaction has been aborted. It would open a transaction there that nobody ends, and read_committed consumers would stay at 100 for ever.
+// So before a leader appends the first batch of a transaction, it asks the coordinator. In transaction version 2, that adds the partition.
+// An older client has added it itself, and the leader only verifies that.
+
 // upcoming lists the partitions that asked to join the next transaction while the previous one was completing.
 type upcoming struct {
 	producer   coordinator.Producer
@@ -30,7 +35,8 @@ func (s *Shard) addPartitions(now time.Time, id string, p coordinator.Producer, 
 		}
 		return coordinator.Result{}, err
 	}
-	if e.state == Ongoing && !slices.ContainsFunc(tps, func(tp model.TopicPartition) bool { return !e.has(tp) }) {
+	anyNew := slices.ContainsFunc(tps, func(tp model.TopicPartition) bool { return !e.has(tp) })
+	if e.state == Ongoing && !anyNew { // The answer still waits until the record that has added them is committed.
 		return coordinator.Result{}, nil
 	}
 	return s.write(id, s.withJoined(e.txn, tps, version, now)), nil

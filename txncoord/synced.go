@@ -13,7 +13,8 @@ import (
 )
 
 // This file serves only a cluster at kbroker.version 5, where a replica may run release 0.5.0. Such a replica syncs a transaction's
-// records only at a sync marker. At every other level, Durability names no partitions and no loss epochs.
+// records only at a sync marker. At every other level, Durability names no partitions and no loss epochs. At later levels,
+// replicas have synced whatever they acknowledge of such a transaction.
 //
 // A mixed transaction has records in a topic that does not sync, and records or offsets of a topic with flush.messages=1. The synced
 // part and the decision survive any power failure, so the commit first makes the rest durable (txncoord.T8).

@@ -49,14 +49,18 @@ func (s State) decided() bool { return s == PrepareCommit || s == PrepareAbort }
 // epochBump is the first transaction version in which every transaction has an epoch of its own (KIP-890).
 const epochBump = 2
 
-// lastUsableEpoch is the highest epoch that a client gets; the one above is kept for fencing it (txncoord.T4).
+// lastUsableEpoch, 32766, is the highest epoch that a client gets. Only a marker with a higher epoch makes a partition refuse a client, so
+// one at 32767 could never be fenced (txncoord.T4).
 const lastUsableEpoch = math.MaxInt16 - 1
+
+// nextEpoch stops at the highest epoch.
+func nextEpoch(e int16) int16 { return min(e, lastUsableEpoch) + 1 }
 
 // txn is the replicated state of a transactional id. It is replaced as a whole and never changed in place.
 type txn struct {
 	producer coordinator.Producer
-	// previousID is the producer id before the last transition, nextID the one that takes over when the transaction is
-	// complete because epochs are exhausted; NoProducerID for none.
+	// previousID is the producer id before the last record, and nextID the one that takes over when the decided transaction is complete.
+	// They matter only when the epochs of an id run out. Each may be NoProducerID.
 	previousID, nextID int64
 	state              State
 	timeoutMs          int32
@@ -68,7 +72,8 @@ type txn struct {
 	startedMs, updatedMs int64
 	// version is the transaction version of the client that last changed the transaction.
 	version int16
-	// lastEpoch is the client's previous epoch, or NoProducerEpoch if it may not recover with that.
+	// lastEpoch is the epoch that the present client may still have, because it has not heard of the newest. It is NoProducerEpoch if the
+	// epoch before belongs to a client that must not come back.
 	lastEpoch int16
 }
 
@@ -117,7 +122,8 @@ func (t *txn) withPartitions(tps []model.TopicPartition, version int16, nowMs in
 	return n
 }
 
-// check compares a producer with the newest one of the id.
+// check refuses all but the newest producer of the id (txncoord.T3). A client that was replaced during a pause does not know that. Its
+// EndTxn would commit whatever half of a transaction its successor has written so far.
 func (t *txn) check(p coordinator.Producer) error {
 	switch {
 	case t.producer.ID != p.ID:

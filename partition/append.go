@@ -11,7 +11,6 @@ import (
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/syncmarker"
-	"github.com/kbroker/kbroker/partition/epoch"
 	"github.com/kbroker/kbroker/partition/producer"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"
@@ -81,7 +80,7 @@ func (p *Partition) appendLocked(b record.Batch, leaderEpoch int32, o AppendOpti
 	}
 	bounds := p.log.bounds()
 	base := bounds.LogEnd
-	leaderEpoch = epochToStamp(&p.mu.epochs, leaderEpoch)
+	leaderEpoch = p.epochs.toStamp(leaderEpoch)
 	b.SetBaseOffset(base)
 	b.SetLeaderEpoch(leaderEpoch)
 	pb := producerBatch(b)
@@ -99,7 +98,7 @@ func (p *Partition) appendLocked(b record.Batch, leaderEpoch int32, o AppendOpti
 	if len(b) > int(cfg.SegmentBytes) {
 		return fmt.Errorf("%s: a batch of %d bytes is larger than segment.bytes %d: %w", p.log.name(), len(b), cfg.SegmentBytes, kerr.RecordListTooLarge)
 	}
-	p.maybeAssignEpochLocked(leaderEpoch, base)
+	p.epochs.beginIfNewer(leaderEpoch, base)
 	if err := p.writeLocked(b, b.LastOffset(), max(b.MaxTimestamp(), model.NoTimestamp), cfg, res); err != nil {
 		return err
 	}
@@ -157,14 +156,14 @@ func (p *Partition) AppendMarker(m model.Marker, leaderEpoch int32) (AppendResul
 		return res, err
 	}
 	b := record.EndTxnMarker(m.ProducerID, m.ProducerEpoch, m.CoordinatorEpoch, m.Commit, time.Now().UnixMilli())
-	leaderEpoch = epochToStamp(&p.mu.epochs, leaderEpoch)
+	leaderEpoch = p.epochs.toStamp(leaderEpoch)
 	b.SetBaseOffset(p.LogEndOffset())
 	b.SetLeaderEpoch(leaderEpoch)
 	pm := producer.MarkerBatch{Marker: m, Offset: b.BaseOffset(), Timestamp: b.MaxTimestamp()}
 	if err := p.mu.producers.CheckMarker(&pm); err != nil {
 		return res, fmt.Errorf("%s: %w", p.log.name(), err)
 	}
-	p.maybeAssignEpochLocked(leaderEpoch, b.BaseOffset())
+	p.epochs.beginIfNewer(leaderEpoch, b.BaseOffset())
 	if err := p.writeLocked(b, b.LastOffset(), b.MaxTimestamp(), p.Config(), &res); err != nil {
 		return res, err
 	}
@@ -236,21 +235,6 @@ func (p *Partition) writeLocked(batches []byte, lastOffset, maxTime int64, cfg *
 	return nil
 }
 
-// epochToStamp returns the epoch for a leader's batch. One below the epoch on record would look like damage.
-func epochToStamp(known *epoch.Cache, leaderEpoch int32) int32 {
-	if latest, ok := known.Latest(); ok {
-		return max(leaderEpoch, latest.Epoch)
-	}
-	return leaderEpoch
-}
-
-// maybeAssignEpochLocked records the epoch of a leader's batch if it is newer than the log's latest.
-func (p *Partition) maybeAssignEpochLocked(leaderEpoch int32, base int64) {
-	if e, ok := p.mu.epochs.Latest(); !ok || leaderEpoch > e.Epoch {
-		p.assignEpochLocked(leaderEpoch, base)
-	}
-}
-
 // activateLocked makes a segment ready for appends, rebuilding its indexes where they cannot be used.
 func (p *Partition) activateLocked(s *segment.Segment) error {
 	err := s.Activate()
@@ -277,4 +261,15 @@ func (p *Partition) publishEndLocked(end int64, committed bool, known int) {
 		}
 	})
 	points{p}.appendedLocked()
+}
+
+// BecomeLeader begins a leader epoch at the end of the log. It is durable when its first records are (partition.P7).
+func (p *Partition) BecomeLeader(e int32) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if err := p.Err(); err != nil {
+		return err
+	}
+	p.epochs.begin(e, p.LogEndOffset())
+	return nil
 }

@@ -51,34 +51,3 @@ func (c *chunk) rollTime(r *run) int64 {
 	}
 	return newest
 }
-
-// epochsAfter returns the epochs and the end that a log will have after the rest of the chunk. It stops at a batch that is out of
-// order, because the log will refuse that.
-func (c *chunk) epochsAfter(known *epoch.Cache, end int64) (epoch.Cache, int64) {
-	epochs := known.Clone()
-	for h := range wholeBatches(c.rest) {
-		if latest, ok := epochs.Latest(); h.BaseOffset < end || (ok && h.LeaderEpoch < latest.Epoch) {
-			break
-		}
-		for _, e := range c.epochsInGap(&epochs, end, h.BaseOffset, h.LeaderEpoch) {
-			epochs.Assign(e.Epoch, e.Start)
-		}
-		epochs.Assign(h.LeaderEpoch, h.BaseOffset)
-		end = max(h.BaseOffset, h.LastOffset()) + 1
-	}
-	return epochs, end
-}
-
-// epochsInGap returns the epochs of the source that begin between the end of a log and the base offset of its next batch.
-func (c *chunk) epochsInGap(known *epoch.Cache, end, base int64, batchEpoch int32) (found []epoch.Entry) {
-	latest, ok := known.Latest()
-	if base <= end || (ok && batchEpoch == latest.Epoch) {
-		return nil
-	}
-	for _, e := range c.source {
-		if (!ok || e.Epoch > latest.Epoch) && e.Epoch <= batchEpoch && e.Start < base {
-			found = append(found, epoch.Entry{Epoch: e.Epoch, Start: max(e.Start, end)})
-		}
-	}
-	return found
-}

@@ -109,7 +109,7 @@ func TestEpochsOfBatchesThatWereNotAppendedLeaveTheFile(t *testing.T) {
 	b := newBench(t, shortLag)
 	_, err := b.part.By(removal.None()).AppendCopied(oldBatches(t, 0, 10), 1, oldEpochs(10))
 	require.NoError(t, err)
-	text, err := vfs.ReadFile(b.mem.CrashClone(1, 0), b.part.epochPath())
+	text, err := vfs.ReadFile(b.mem.CrashClone(1, 0), b.part.log.path(epochFile))
 	require.NoError(t, err)
 	saved, err := epoch.Parse(text)
 	require.NoError(t, err)

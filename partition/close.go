@@ -57,10 +57,11 @@ func (p *Partition) writeLastLocked() error {
 	if err := p.snapshots.take(&p.mu.producers); err != nil {
 		return err
 	}
-	if !p.mu.epochsUnsaved {
+	text := p.epochs.unsavedText()
+	if text == nil {
 		return nil
 	}
-	return vfs.BeginReplace(p.log.fs(), p.epochPath(), p.mu.epochs.AppendText(nil))
+	return vfs.BeginReplace(p.log.fs(), p.log.path(epochFile), text)
 }
 
 // Close flushes the log and saves the producers, so that the next Open need not scan. No call may follow.
@@ -106,8 +107,8 @@ func (p *Partition) syncLastLocked() error {
 			return err
 		}
 	}
-	if p.mu.epochsUnsaved {
-		if err := vfs.FinishReplace(p.log.fs(), p.epochPath()); err != nil {
+	if p.epochs.isUnsaved() {
+		if err := vfs.FinishReplace(p.log.fs(), p.log.path(epochFile)); err != nil {
 			return err
 		}
 	}

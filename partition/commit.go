@@ -182,7 +182,7 @@ func (p committer) changeSealed() error {
 			b.LogStart, b.LastStable, b.HighWatermark = to, max(to, b.LastStable), max(to, b.HighWatermark)
 		})
 		p.log.markDirtyLocked()
-		p.mu.epochsUnsaved = p.mu.epochs.TruncateFromStart(to) || p.mu.epochsUnsaved // Open would do the same again
+		p.epochs.cutBelow(to)
 		p.mu.Unlock()
 	}
 	if p.swap != nil {
@@ -305,7 +305,7 @@ func (p committer) lowerStart() error {
 	defer p.mu.Unlock()
 	lost := segment.Hole{From: max(p.logStart, p.mark.LocalStart), To: p.LocalStart()}
 	p.log.markDirtyLocked()
-	p.mu.epochsFrom = max(p.mu.epochsFrom, lost.To)
+	p.epochs.doubtBelow(lost.To)
 	m := p.describeLocked(p.RecoveryPoint())
 	if m.Start = lost.From; lost.From < lost.To {
 		m.Damage = slices.Insert(m.Damage, 0, [2]int64{lost.From, lost.To})
@@ -327,7 +327,7 @@ func (p committer) lowerStart() error {
 		}
 	}
 	if err == nil {
-		err = p.completeEpochs(lost.From, p.LogEndOffset())
+		err = p.epochs.readOldest(lost.From)
 	}
 	if err == nil && p.tiered {
 		err = p.log.saveTierMark(p.mark)

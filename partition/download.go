@@ -192,9 +192,8 @@ func (p committer) prependSegments() error {
 	d := p.download
 	p.holes.raiseGapsBelow(d.lastGap)
 	p.mu.Lock()
-	if d.lastGap > 0 || p.mu.epochs.At(p.mark.LocalStart) < 0 { // the copy of a compacted log may not know where an epoch begins
-		p.mu.epochs.Splice(d.epochs, d.To)
-		p.mu.epochsUnsaved = true
+	if d.lastGap > 0 || p.epochs.at(p.mark.LocalStart) < 0 { // the copy of a compacted log may not know where an epoch begins
+		p.epochs.splice(d.epochs, d.To)
 	}
 	p.log.markDirtyLocked()
 	p.mu.Unlock()

@@ -73,7 +73,7 @@ func newEpochInAHole(t *testing.T) (h epochInAHole) {
 func (h epochInAHole) open(t *testing.T, clean, oldEpochs bool) *bench {
 	b, paths := h.source.twin(clean), []string{h.source.part.Segments()[0].LogPath()}
 	if oldEpochs {
-		paths = append(paths, manifestInTests, b.part.epochPath())
+		paths = append(paths, manifestInTests, b.part.log.path(epochFile))
 	}
 	for _, path := range paths {
 		old, err := vfs.ReadFile(h.backup.mem, path)

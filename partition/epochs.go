@@ -1,178 +1,163 @@
 package partition
 
 import (
-	"errors"
-	"io/fs"
-	"slices"
+	"bytes"
+	"math"
 
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/partition/epoch"
-	"github.com/kbroker/kbroker/partition/segment"
 )
 
 const epochFile = "leader-epoch-checkpoint"
 
-func (p *Partition) epochPath() string { return p.log.path(epochFile) }
+// leaderEpochs owns the offsets at which the leader epochs begin, and their file. A follower compares them with the leader's to find where
+// the two logs diverge. So with a wrong one it keeps records that the leader lacks, or truncates committed ones. All methods need mu.
+//
+// The file has to cover only the records below the recovery point (partition.P7). Say that epoch 5 begins at offset 150, and that the log
+// is synced below 100. After a crash, the scan from 100 finds epoch 5 in the header of batch 150. So an election writes no file, and an
+// epoch without records may be lost. The file is saved when the records can no longer stand in for it:
+//
+//   - before the recovery point passes them, because the next scan would skip them;
+//   - before compaction or a drop to the tier may remove the first batch of an epoch;
+//   - before a follower writes a gap in which an epoch begins (epochs_copy.go);
+//   - after a truncation, which the file must not outlive.
+type leaderEpochs struct {
+	log   *localLog
+	holes *holeTracker
+	cache epoch.Cache
+	// unsaved is set while the file is out of date.
+	unsaved bool
+	// doubtEnd is the offset below which the epochs have not been compared with the batches yet. A batch with another epoch is no
+	// damage there, because the file may be the one that is wrong.
+	doubtEnd int64
+}
 
-// LatestEpoch is the leader epoch of the newest batch, or the one that BecomeLeader began; -1 for none.
-func (p *Partition) LatestEpoch() int32 {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if e, ok := p.mu.epochs.Latest(); ok {
-		return e.Epoch
+func (e *leaderEpochs) init(log *localLog, holes *holeTracker) {
+	e.log, e.holes, e.doubtEnd = log, holes, math.MaxInt64
+}
+
+func (e *leaderEpochs) latest() (epoch.Entry, bool) { return e.cache.Latest() }
+func (e *leaderEpochs) at(offset int64) int32       { return e.cache.At(offset) }
+func (e *leaderEpochs) endOf(asked int32) (found int32, end int64) {
+	return e.cache.EndOf(asked, e.log.end())
+}
+
+// below returns the epochs that begin below an offset.
+func (e *leaderEpochs) below(end int64) (list []epoch.Entry) {
+	for _, entry := range e.cache.Entries() {
+		if entry.Start < end {
+			list = append(list, entry)
+		}
 	}
-	return -1
+	return list
 }
 
-// EpochAt is the leader epoch of the record at an offset, -1 when unknown.
-func (p *Partition) EpochAt(offset int64) int32 {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.mu.epochs.At(offset)
-}
-
-// EpochEnd returns the largest known leader epoch that is at most the asked one and the offset where it ends; -1 and -1
-// when there is none.
-func (p *Partition) EpochEnd(e int32) (found int32, end int64) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.mu.epochs.EndOf(e, p.LogEndOffset())
-}
-
-// BecomeLeader begins a leader epoch at the end of the log. It is durable when its first records are (partition.P7).
-func (p *Partition) BecomeLeader(e int32) error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if err := p.Err(); err != nil {
-		return err
-	}
-	p.assignEpochLocked(e, p.LogEndOffset())
-	return nil
-}
-
-// assignEpochLocked records the start of an epoch in memory only. Thousands of partitions can change leaders at once, most
-// of them idle, and two syncs for each would dominate the failover.
-func (p *Partition) assignEpochLocked(e int32, start int64) {
-	if p.mu.epochs.Assign(e, start) {
-		p.mu.epochsUnsaved = true
+// begin records the start of an epoch in memory only. Thousands of partitions can change leaders at once, most of them idle, and two
+// syncs for each would dominate the failover.
+func (e *leaderEpochs) begin(leaderEpoch int32, start int64) {
+	if e.cache.Assign(leaderEpoch, start) {
+		e.unsaved = true
 	}
 }
 
-// saveEpochs makes the epochs durable when their file does not hold them all. The caller holds changing, and appends go on.
-func (p *Partition) saveEpochs() error {
-	var text []byte
-	p.mu.Lock()
-	if p.mu.epochsUnsaved {
-		text, p.mu.epochsUnsaved = p.mu.epochs.AppendText(nil), false
+// beginIfNewer is begin for a batch, which usually belongs to an epoch that is known.
+func (e *leaderEpochs) beginIfNewer(leaderEpoch int32, base int64) {
+	if latest, ok := e.cache.Latest(); !ok || leaderEpoch > latest.Epoch {
+		e.begin(leaderEpoch, base)
 	}
-	p.mu.Unlock()
-	if text == nil {
+}
+
+// toStamp returns the epoch for a leader's batch. A batch of epoch 4 after the start of epoch 5 would look like damage, so it gets 5.
+func (e *leaderEpochs) toStamp(leaderEpoch int32) int32 {
+	if latest, ok := e.cache.Latest(); ok {
+		return max(leaderEpoch, latest.Epoch)
+	}
+	return leaderEpoch
+}
+
+// cutFrom forgets the epochs that begin at or after an offset, and reports whether there were any.
+func (e *leaderEpochs) cutFrom(end int64) bool {
+	cut := e.cache.TruncateFromEnd(end)
+	e.unsaved = e.unsaved || cut
+	return cut
+}
+
+// cutDurablyFrom is cutFrom for a truncation. Say that the log is cut at 120, and that epoch 5 began at 150. New records of epoch 4 may
+// pass 150 and be synced, and after a crash the old file would count them to epoch 5.
+func (e *leaderEpochs) cutDurablyFrom(end int64) error {
+	if !e.cutFrom(end) {
 		return nil
 	}
-	if err := vfs.ReplaceFile(p.log.fs(), p.epochPath(), text); err != nil {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.mu.epochsUnsaved = true
-		return err
-	}
-	return p.log.syncFolder()
+	return e.save()
 }
 
-// mustSaveEpochsLocked saves the epochs after a truncation, or takes the partition offline. With a stale file, recovery
-// would assign new records to the truncated epochs.
-func (p *Partition) mustSaveEpochsLocked() error {
-	if err := p.saveEpochsLocked(); err != nil {
-		return p.log.fail(err)
+// cutBelow forgets the epochs of deleted records. The file can wait, because Open does the same again.
+func (e *leaderEpochs) cutBelow(start int64) {
+	if e.cache.TruncateFromStart(start) {
+		e.unsaved = true
 	}
-	return nil
 }
 
-func (p *Partition) saveEpochsLocked() error {
-	err := p.writeEpochFile(&p.mu.epochs)
-	p.mu.epochsUnsaved = err != nil
+// splice takes the epochs of batches that a repair or a download has brought. Those batches end at an offset.
+func (e *leaderEpochs) splice(part epoch.Cache, end int64) {
+	e.cache.Splice(part, end)
+	e.unsaved = true
+}
+
+// resetDurably is for a log that begins again at end, and whose records from logStart up to there are in the tier.
+func (e *leaderEpochs) resetDurably(entries []epoch.Entry, logStart, end int64) error {
+	e.cache.Clear()
+	for _, entry := range entries {
+		e.cache.Assign(entry.Epoch, entry.Start)
+	}
+	e.cache.TruncateFromEnd(end)
+	e.cache.TruncateFromStart(logStart)
+	return e.save()
+}
+
+// save durably writes the file while appends wait. The caller holds changing, as every writer of that file does.
+func (e *leaderEpochs) save() error {
+	err := e.writeFile(&e.cache)
+	e.unsaved = err != nil
 	return err
 }
 
-func (p *Partition) writeEpochFile(epochs *epoch.Cache) error {
-	if err := vfs.ReplaceFile(p.log.fs(), p.epochPath(), epochs.AppendText(nil)); err != nil {
+func (e *leaderEpochs) writeFile(epochs *epoch.Cache) error {
+	if err := vfs.ReplaceFile(e.log.fs(), e.log.path(epochFile), epochs.AppendText(nil)); err != nil {
 		return err
 	}
-	return p.log.syncFolder()
+	return e.log.syncFolder()
 }
 
-// adoptEpochsLocked takes over the epochs that begin in the gap before a run. They must be durable before the run is written, because
-// a recovery cannot read them from it. So the first such gap saves the epochs of the whole chunk, and Open drops those that the log has
-// not reached. If there are any, the caller holds changing, which keeps a Flush from replacing the file.
-func (p *Partition) adoptEpochsLocked(c *chunk, r *run) error {
-	entries := c.epochsInGap(&p.mu.epochs, p.LogEndOffset(), r.base, r.epoch)
-	if len(entries) > 0 && r.end > c.epochsSavedTo {
-		epochs, end := c.epochsAfter(&p.mu.epochs, p.LogEndOffset())
-		if err := p.writeEpochFile(&epochs); err != nil {
-			return p.log.ioFailed(err)
-		}
-		c.epochsSavedTo = end
-	}
-	for _, e := range entries {
-		p.assignEpochLocked(e.Epoch, e.Start)
-	}
-	return nil
-}
+// The remaining methods are for callers that write the file themselves: without mu, or with syncs that they share.
 
-// sameEpochs reports whether two lists agree from an offset on.
-func sameEpochs(a, b epoch.Cache, from int64) bool {
-	a, b = a.Clone(), b.Clone()
-	a.TruncateFromStart(from)
-	b.TruncateFromStart(from)
-	return slices.Equal(a.Entries(), b.Entries())
-}
+func (e *leaderEpochs) isUnsaved() bool { return e.unsaved }
+func (e *leaderEpochs) markUnsaved()    { e.unsaved = true }
 
-// checkEpochFileLocked rewrites the epoch file if it differs from the epochs in memory. The caller holds changing.
-func (p *Partition) checkEpochFileLocked() error {
-	text, err := vfs.ReadFile(p.log.fs(), p.epochPath())
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return p.log.ioFailed(err)
-	}
-	file, err := epoch.Parse(text)
-	synced := p.mu.epochs.Clone()
-	synced.TruncateFromEnd(p.RecoveryPoint())
-	file.TruncateFromEnd(p.RecoveryPoint())
-	if err == nil && sameEpochs(file, synced, p.LogStartOffset()) {
+// unsavedText returns what the file should hold, or nil if it does.
+func (e *leaderEpochs) unsavedText() []byte {
+	if !e.unsaved {
 		return nil
 	}
-	p.mu.epochsUnsaved = true
-	p.log.markDirtyLocked()
-	if err := vfs.WriteFileAtomic(p.log.fs(), p.epochPath(), p.mu.epochs.AppendText(nil)); err != nil {
-		return p.log.ioFailed(err)
-	}
-	return nil
+	return e.cache.AppendText(nil)
 }
 
-// completeEpochs reads the epochs of records below the first entry of the epoch file. A crash can bring back deleted
-// records that the file no longer covers. Without their epochs, a divergence from the leader among them would go
-// unnoticed.
-func (p *Partition) completeEpochs(start, end int64) error {
-	if first, ok := p.mu.epochs.First(); ok {
-		end = first.Start
+// takeUnsaved counts the text as saved at once, so that an epoch which begins during the write is still unsaved afterwards. If the write
+// fails, the caller must call markUnsaved.
+func (e *leaderEpochs) takeUnsaved() []byte {
+	text := e.unsavedText()
+	e.unsaved = false
+	return text
+}
+
+// isCurrent reports whether no epoch has begun or gone since unsavedText.
+func (e *leaderEpochs) isCurrent(text []byte) bool {
+	return text != nil && bytes.Equal(text, e.cache.AppendText(nil))
+}
+
+// noteSaved says that the file durably holds a result of unsavedText.
+func (e *leaderEpochs) noteSaved(text []byte) {
+	if e.isCurrent(text) {
+		e.unsaved = false
 	}
-	if start >= end {
-		return nil
-	}
-	var before epoch.Cache
-	for _, s := range p.log.From(start) {
-		if s.Base() >= end {
-			break
-		}
-		err := s.Headers(0, func(f segment.Found) bool {
-			if f.Header.LastOffset() >= start && f.Header.BaseOffset < end {
-				before.Assign(f.Header.LeaderEpoch, max(start, f.Header.BaseOffset))
-			}
-			return f.Header.BaseOffset < end && f.Header.LeaderEpoch >= 0 // very old records have none
-		})
-		if err != nil {
-			return err
-		}
-	}
-	p.mu.epochs.Precede(before)
-	p.mu.epochsUnsaved = true
-	return nil
 }

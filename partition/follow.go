@@ -89,7 +89,7 @@ func (p *Partition) endChunk(c *chunk) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if c.epochsSavedTo > p.LogEndOffset() && p.Err() == nil {
-		if err := p.saveEpochsLocked(); err != nil {
+		if err := p.epochs.save(); err != nil {
 			_ = p.log.ioFailed(err) // On a full disk the next Flush saves them, and Open compares them with the batches.
 		}
 	}
@@ -168,7 +168,7 @@ func (p *Partition) follow(r *run, c *chunk, cfg *config.Topic, res *AppendResul
 	// A gap that the manifest does not allow yet needs more than an append, and so does one with an epoch or a segment of its own.
 	end := p.LogEndOffset()
 	unlisted := r.gapless > max(end, p.GapsBelow()) || (r.thinned && r.end > p.GapsBelow())
-	needsChanging := unlisted || len(c.epochsInGap(&p.mu.epochs, end, r.base, r.epoch)) > 0 || exceedsSegmentSpan(r.end-1, end)
+	needsChanging := unlisted || len(p.epochs.missedBefore(r, c.source)) > 0 || exceedsSegmentSpan(r.end-1, end)
 	if needsChanging && !c.holdsChanging {
 		p.mu.Unlock()
 		p.changing.Lock() // lock order
@@ -207,7 +207,7 @@ func (p *Partition) followLocked(r *run, c *chunk, cfg *config.Topic, res *Appen
 	if end := p.LogEndOffset(); r.base < end {
 		return p.refuse(0, fmt.Errorf("the leader sent offset %d, the log ends at %d: %w", r.base, end, kerr.OffsetOutOfRange))
 	}
-	if e, ok := p.mu.epochs.Latest(); r.epoch < model.NoEpoch || ok && r.epoch < e.Epoch {
+	if e, ok := p.epochs.latest(); r.epoch < model.NoEpoch || ok && r.epoch < e.Epoch {
 		return p.refuse(r.end, fmt.Errorf("the leader sent a batch of epoch %d for offset %d, the log has records of epoch %d",
 			r.epoch, r.base, e.Epoch))
 	}
@@ -225,11 +225,9 @@ func (p *Partition) followLocked(r *run, c *chunk, cfg *config.Topic, res *Appen
 	if c.holdsChanging { // Otherwise writeLocked does it.
 		p.ensureManifestLocked()
 	}
-	p.assignEpochLocked(r.epoch, r.base)
+	p.epochs.begin(r.epoch, r.base)
 	if err := p.writeLocked(r.batches, r.end-1, c.rollTime(r), cfg, res); err != nil {
-		if p.mu.epochs.TruncateFromEnd(p.LogEndOffset()) { // The next leader may have batches of an earlier epoch there.
-			p.mu.epochsUnsaved = true
-		}
+		p.epochs.cutFrom(p.LogEndOffset()) // The next leader may have batches of an earlier epoch there.
 		return err
 	}
 	known := p.mu.producers.Len()
@@ -249,5 +247,20 @@ func (p *Partition) followLocked(r *run, c *chunk, cfg *config.Topic, res *Appen
 		res.FirstOffset = r.base
 	}
 	res.LastOffset = r.end - 1
+	return nil
+}
+
+func (p *Partition) adoptEpochsLocked(c *chunk, r *run) error {
+	entries := p.epochs.missedBefore(r, c.source)
+	if len(entries) > 0 && r.end > c.epochsSavedTo {
+		end, err := p.epochs.saveAhead(c.rest, c.source)
+		if err != nil {
+			return p.log.ioFailed(err)
+		}
+		c.epochsSavedTo = end
+	}
+	for _, e := range entries {
+		p.epochs.begin(e.Epoch, e.Start)
+	}
 	return nil
 }

@@ -82,8 +82,8 @@ func (p *Partition) describeLocked(end int64) *manifest {
 }
 
 func (p *Partition) describeFromLocked(start, end int64) *manifest {
-	m := &manifest{Version: manifestVersion, Start: start, End: end, GapsBelow: p.GapsBelow(), EpochsFrom: p.mu.epochsFrom}
-	m.Epochs, m.DeletedBelow, m.Erased = p.epochsBelowLocked(end), p.DeletedBelow(), p.erasure.listed(end)
+	m := &manifest{Version: manifestVersion, Start: start, End: end, GapsBelow: p.GapsBelow(), EpochsFrom: p.epochs.doubtedBelow()}
+	m.Epochs, m.DeletedBelow, m.Erased = p.epochs.below(end), p.DeletedBelow(), p.erasure.listed(end)
 	if mark, ok := p.TierMark(); ok {
 		m.Tier = mark.FileName()
 	}
@@ -117,15 +117,6 @@ func (p *Partition) describeFromLocked(start, end int64) *manifest {
 	return m
 }
 
-func (p *Partition) epochsBelowLocked(end int64) (below []epoch.Entry) {
-	for _, e := range p.mu.epochs.Entries() {
-		if e.Start < end {
-			below = append(below, e)
-		}
-	}
-	return below
-}
-
 // updateManifest brings the manifest up to date if it lacks a segment, an epoch or a hole. The caller holds changing. A failure is
 // harmless, because the old manifest stays right.
 func (p *Partition) updateManifest() { p.publishManifest(p.stageManifest()) }
@@ -149,7 +140,7 @@ func (p *Partition) draftManifest(end int64) {
 // stageManifest is the half of updateManifest that waits for the disk. It returns nil if there is nothing to publish.
 func (p *Partition) stageManifest() *manifest {
 	p.mu.Lock()
-	latest, _ := p.mu.epochs.Latest()
+	latest, _ := p.epochs.latest()
 	end, known := p.RecoveryPoint(), p.manifest.end
 	due := p.checks.manifestDue.Swap(false) || p.log.Active().Base() > known || (latest.Start >= known && latest.Start < end)
 	if !due || p.Err() != nil {
@@ -206,17 +197,4 @@ func (m *manifest) lostSegments(log *localLog) (lost []segment.Hole) {
 		}
 	}
 	return lost
-}
-
-// mergeEpochs returns the manifest's epochs, followed by the later ones of the epoch file.
-func (m *manifest) mergeEpochs(file *epoch.Cache) (merged epoch.Cache) {
-	for _, e := range m.Epochs {
-		merged.Assign(e.Epoch, e.Start)
-	}
-	for _, e := range file.Entries() {
-		if latest, ok := merged.Latest(); e.Start >= m.End && (!ok || e.Epoch > latest.Epoch) {
-			merged.Assign(e.Epoch, e.Start)
-		}
-	}
-	return merged
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/storage/journal"
-	"github.com/kbroker/kbroker/partition/epoch"
 	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
 )
@@ -33,6 +32,7 @@ func Open(ctx context.Context, o Options) (*Partition, error) {
 	p.log.init(&o, &p.asOwner)
 	p.manifest.log, p.snapshots.log, p.pointFile.log = &p.log, &p.log, &p.log
 	p.holes.init(&p.log)
+	p.epochs.init(&p.log, &p.holes)
 	p.upkeep.init(&p.log, o.NeedsUpkeep)
 	err := opener{p}.open(ctx, &o)
 	if err == nil {
@@ -76,8 +76,7 @@ func (p opener) open(ctx context.Context, o *Options) (err error) {
 	// A clean stop leaves no provisional segment, so one proves that the stop was unclean.
 	o.CleanShutdown = o.CleanShutdown && !p.log.Active().Provisional()
 	p.log.resetBoundsLocked(&bounds{Offsets: Offsets{LogStart: start, HighWatermark: start, LastStable: start, LogEnd: start}})
-	p.forgetOutdatedEpochs(m, logStart, start)
-	doubtFrom, err := p.doubtEpochs(m, start)
+	doubtFrom, err := p.doubtEpochs(m, logStart, start)
 	if err != nil {
 		return err
 	}
@@ -153,7 +152,6 @@ func (p opener) openFiles(o *Options) (*manifest, error) {
 	p.checks.opening = &opening{synced: o.RecoveryPoint, endInDoubt: o.EndInDoubt, progress: o.Progress, otherFiles: others}
 	p.checks.opening.hasPoint = slices.Contains(others, seglog.PointFile)
 	p.holes.beginOpen()
-	p.mu.epochsFrom = math.MaxInt64
 	p.snapshots.find(others)
 	p.adoptSamples(m)
 	for _, id := range journal.FindIDs(others) { // the owner has replayed their entries, and syncRecovered follows
@@ -170,7 +168,7 @@ func (p opener) openFiles(o *Options) (*manifest, error) {
 		return nil, p.completeRestart()
 	}
 	p.erasure.adopt(m)
-	if err := p.readEpochs(m, slices.Contains(others, epochFile)); err != nil {
+	if p.checks.opening.epochFileWrong, err = p.epochs.load(m, slices.Contains(others, epochFile), p.RecoveryPoint()); err != nil {
 		return nil, err
 	}
 	if m == nil && hasSummary { // mutant: ignore-summary
@@ -234,26 +232,20 @@ func (p opener) finishOpen(o *Options, start, end, scannedFrom, doubtFrom int64)
 	} else if !o.AfterKafka { // seglog.L6
 		p.journal.recovered.Store(end)
 	}
-	if p.mu.epochs.TruncateFromEnd(end) {
-		p.mu.epochsUnsaved = true
-	}
-	if p.mu.epochs.TruncateFromStart(o.LogStartOffset) {
-		p.mu.epochsUnsaved = true
-	}
+	p.epochs.fitToBounds()
 	if p.GapsBelow() == math.MaxInt64 { // Any other offset above the end shows that the copy of a compacted log is unfinished.
 		p.holes.setGapsBelow(end)
 	}
-	p.mu.epochsFrom = min(p.mu.epochsFrom, end)
 	if err := p.findLost(); err != nil {
 		return err
 	}
-	if err := p.correctEpochs(doubtFrom, end); err != nil {
+	if err := p.epochs.checkAfterRecovery(doubtFrom); err != nil {
 		return err
 	}
-	if err := p.completeEpochs(start, end); err != nil {
+	if err := p.epochs.readOldest(start); err != nil {
 		return err
 	}
-	if err := p.doubtEpochsInGaps(max(start, p.manifest.end), end); err != nil {
+	if err := p.epochs.doubtStartsAfterHoles(max(start, p.manifest.end)); err != nil {
 		return err
 	}
 	if err := errors.Join(p.snapshots.dropAbove(end), p.pointFile.discard(above(end))); err != nil {
@@ -275,34 +267,14 @@ func (p opener) finishOpen(o *Options, start, end, scannedFrom, doubtFrom int64)
 	return nil
 }
 
-// readEpochs loads the leader epochs. Where the manifest has them too, it decides, because it has a checksum. The epochs of a file
-// that is missing or unreadable are read from the log.
-func (p opener) readEpochs(m *manifest, hasFile bool) error {
-	var file epoch.Cache
-	if hasFile {
-		text, err := vfs.ReadFile(p.log.fs(), p.epochPath())
-		if err != nil {
-			return err
-		}
-		if file, err = epoch.Parse(text); err != nil {
-			p.mu.epochsUnsaved = true
-			p.log.markDirtyLocked()
-		}
+func (p opener) doubtEpochs(m *manifest, logStart, start int64) (from int64, err error) {
+	o := p.checks.opening
+	if p.epochs.forgetIfOutdated(m, logStart, start) {
+		o.epochFileWrong = true
+		p.checks.manifestDue.Store(true)
 	}
-	p.mu.epochs = file
-	if m == nil {
-		return nil
+	if m == nil { // the log of another program is left to the scrub; mutant: trust-unlisted-epochs
+		return math.MaxInt64, nil
 	}
-	p.mu.epochsFrom = m.EpochsFrom
-	p.mu.epochs = m.mergeEpochs(&file) // mutant: trust-epoch-file
-	if !sameEpochs(p.mu.epochs, file, m.Start) {
-		p.mu.epochsUnsaved = true
-		p.log.markDirtyLocked()
-	}
-	if p.RecoveryPoint() > m.End { // only the file covers the records between the two
-		if latest, _ := file.Latest(); p.mu.epochsUnsaved || latest.Start >= m.End && latest.Start < p.RecoveryPoint() {
-			p.mu.epochsFrom = max(p.mu.epochsFrom, p.RecoveryPoint())
-		}
-	}
-	return nil
+	return p.epochs.checkBeforeRecovery(offsetRange{max(start, p.manifest.end), o.synced}, o.epochFileWrong)
 }

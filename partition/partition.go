@@ -10,8 +10,7 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/partition/epoch"
+	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/partition/producer"
 	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
@@ -21,6 +20,7 @@ import (
 type Partition struct {
 	log     localLog
 	holes   holeTracker
+	epochs  leaderEpochs
 	upkeep  upkeep
 	asOwner segmentOwner
 	// expiration, needsUpkeep, pointDue, newIDs, damaged and setAside are those of Options.
@@ -52,16 +52,11 @@ type Partition struct {
 	mu struct {
 		sync.Mutex
 		producers producer.State
-		epochs    epoch.Cache
 		samples   samples
 		// recentPoints has up to three points above the durable one, in order.
 		recentPoints []*point
-		// epochsFrom is the offset below which the epochs have not been compared with the batches yet.
-		epochsFrom int64
-		// epochsUnsaved is set while the epoch file is out of date (partition.P7).
-		epochsUnsaved bool
-		closed        bool
-		hasKeptBytes  bool // there may be files of bad bytes
+		closed       bool
+		hasKeptBytes bool // there may be files of bad bytes
 		// jitter is the active segment's share of segment.jitter.ms, in [0, 1). A share stays valid when the settings change.
 		jitter float32
 		// rollBase is when the active segment was begun, in Unix ms, for rolling by time when its records carry none.
@@ -285,26 +280,19 @@ type checks struct {
 	unverified atomic.Pointer[Unverified]
 }
 
-// epochsOnRecordLocked returns a segment.Expect.Epoch for the records that the log has now.
-func (p *Partition) epochsOnRecordLocked() func(int64) (int32, bool) {
-	epochs, from, end := p.mu.epochs.Clone(), p.mu.epochsFrom, p.LogEndOffset()
-	return func(offset int64) (int32, bool) {
-		if offset >= end { // appended since
-			return model.NoEpoch, false
-		}
-		e := epochs.At(offset)
-		return e, e >= 0 && offset >= from
-	}
-}
-
-// withEpochs adds the leader epochs to what a check expects. Reads leave them out, because they need the lock.
-func (p *Partition) withEpochs() func(*segment.Expect) {
+// saveEpochs makes the epochs durable if their file lacks some. The caller holds changing, and appends go on.
+func (p *Partition) saveEpochs() error {
 	p.mu.Lock()
-	defer p.mu.Unlock()
-	epochs, generation := p.epochsOnRecordLocked(), p.Generation()
-	return func(x *segment.Expect) {
-		if p.Generation() == generation { // otherwise they may describe other records
-			x.Epoch = epochs
-		}
+	text := p.epochs.takeUnsaved()
+	p.mu.Unlock()
+	if text == nil {
+		return nil
 	}
+	if err := vfs.ReplaceFile(p.log.fs(), p.log.path(epochFile), text); err != nil {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.epochs.markUnsaved()
+		return err
+	}
+	return p.log.syncFolder()
 }

@@ -67,7 +67,7 @@ func (ps points) beginAdvanceLocked() (*pointAdvance, error) {
 	if pt == nil || pt.in != s || s.IndexSuspect() || !ps.dueLocked() {
 		return nil, seglog.ErrChanged
 	}
-	epochs := p.epochsBelowLocked(pt.End)
+	epochs := p.epochs.below(pt.End)
 	for len(epochs) > 1 && epochs[1].Start <= pt.Base {
 		epochs = epochs[1:]
 	}

@@ -48,7 +48,7 @@ func (ps points) resumeLocked(pt *point) (*segment.Checker, error) {
 		return nil, errPointUnfit
 	}
 	for _, e := range pt.Epochs {
-		p.maybeAssignEpochLocked(e.Epoch, e.Start)
+		p.epochs.beginIfNewer(e.Epoch, e.Start)
 	}
 	return checker, nil
 }

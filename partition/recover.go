@@ -22,6 +22,7 @@ type opening struct {
 	end, synced int64
 	// afterKafka and endInDoubt are those of Options.
 	afterKafka, endInDoubt bool
+	epochFileWrong         bool
 	// hasPoint is set if the durable point has a file, and point if that fits the log.
 	hasPoint bool
 	point    *point
@@ -205,7 +206,7 @@ func (p opener) scan(segs []*segment.Segment, checker *segment.Checker, buf []by
 		Buf: buf,
 		Batch: func(b record.Batch, pos int64) error {
 			s.Indexed(b, pos, interval)
-			p.maybeAssignEpochLocked(b.LeaderEpoch(), b.BaseOffset()) // others are known from the file
+			p.epochs.beginIfNewer(b.LeaderEpoch(), b.BaseOffset()) // others are known from the file
 			if pos-reported >= segment.ScanSize {
 				report(pos)
 			}
@@ -293,7 +294,7 @@ func (p opener) recordHolesLocked(s *segment.Segment, holes []segment.Hole) {
 	s.SetHoles(holes)
 	p.asOwner.HolesChanged(s)
 	if end := holes[len(holes)-1].To; end > p.checks.opening.end { // an epoch may have begun in a hole
-		p.mu.epochsFrom = max(p.mu.epochsFrom, end)
+		p.epochs.doubtBelow(end)
 	}
 }
 
@@ -303,8 +304,8 @@ func (p opener) epochInRecovery(offset int64) (epoch int32, certain bool) {
 	if offset >= o.synced {
 		return model.NoEpoch, false
 	}
-	epoch = p.mu.epochs.At(offset)
-	return epoch, epoch >= 0 && offset >= p.mu.epochsFrom && offset < o.end
+	epoch = p.epochs.at(offset)
+	return epoch, epoch >= 0 && offset >= p.epochs.doubtedBelow() && offset < o.end
 }
 
 // syncRecovered makes durable what a killed process may have left in the page cache only: renames, removals and a truncation.
@@ -319,7 +320,7 @@ func (p opener) syncRecovered() error {
 // findLost examines the segments in which the manifest shows damage, once the end of the log is known.
 func (p opener) findLost() error {
 	p.holes.expectTornFrom(math.MaxInt64)
-	epochs, examined := p.epochsOnRecordLocked(), map[*segment.Segment]bool{}
+	epochs, examined := p.epochs.onRecord(), map[*segment.Segment]bool{}
 	for _, h := range p.holes.expectedLost() {
 		if h.To <= p.LocalStart() {
 			continue

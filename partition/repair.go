@@ -249,8 +249,7 @@ func (r *repair) swap() error {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if p.Generation() == r.generation && r.epochsDiffer {
-			p.mu.epochs.Splice(r.imported, r.want.to)
-			p.mu.epochsUnsaved = true
+			p.epochs.splice(r.imported, r.want.to)
 		}
 		return nil
 	})

@@ -83,13 +83,6 @@ func (p *Partition) producersForStart(offset int64) (*producer.State, error) {
 	return producers, err
 }
 
-// EpochsBelow returns the leader epochs that begin below an offset, oldest first.
-func (p *Partition) EpochsBelow(offset int64) []epoch.Entry {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.epochsBelowLocked(offset)
-}
-
 // restartLocked drops the whole log. Only a tiered one needs a plan, because it begins with producers and epochs.
 func (p committer) restartLocked(start StartPoint) error {
 	plan := &restartPlan{}
@@ -119,7 +112,8 @@ func (p committer) restartLocked(start StartPoint) error {
 		return p.log.fail(err)
 	}
 	p.log.markDirtyLocked()
-	p.mu.epochsFrom, p.mu.rollBase = 0, time.Now().UnixMilli()
+	p.epochs.endDoubt()
+	p.mu.rollBase = time.Now().UnixMilli()
 	p.holes.setGapsBelow(0)
 	p.recovery.Store(start.Offset)
 	p.journal.truncate(0)
@@ -187,13 +181,10 @@ func (plan *restartPlan) emptyLocked(p *Partition, logStart, offset int64) error
 	if err != nil {
 		return err
 	}
-	p.mu.epochs.Clear()
-	for _, e := range plan.Epochs {
-		p.mu.epochs.Assign(e.Epoch, e.Start)
+	if err := p.epochs.resetDurably(plan.Epochs, logStart, offset); err != nil {
+		return p.log.fail(err)
 	}
-	p.mu.epochs.TruncateFromEnd(offset)
-	p.mu.epochs.TruncateFromStart(logStart)
-	return p.mustSaveEpochsLocked()
+	return nil
 }
 
 // completeRestart carries out the plan that Open has found.

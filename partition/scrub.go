@@ -154,7 +154,7 @@ func (w *scrubPass) finish() (rebuilt int, err error) {
 	if w.next < w.goal {
 		w.lastGap = w.goal
 	}
-	if w.lastGap < p.GapsBelow() && p.GapsBelow() > p.LocalStart() || p.mu.epochsFrom > p.LocalStart() || p.mu.hasKeptBytes {
+	if w.lastGap < p.GapsBelow() && p.GapsBelow() > p.LocalStart() || p.epochs.doubtedBelow() > p.LocalStart() || p.mu.hasKeptBytes {
 		p.checks.manifestDue.Store(true)
 	}
 	if p.GapsBelow() <= p.LogEndOffset() { // Otherwise it shows that the copy of a compacted log is unfinished.
@@ -164,19 +164,13 @@ func (w *scrubPass) finish() (rebuilt int, err error) {
 		if err := (points{p}).discardLocked(everywhere); err != nil {
 			return 0, p.log.ioFailed(err)
 		}
-		for _, e := range p.mu.epochs.Entries() {
-			if latest, _ := w.epochs.Latest(); e.Start >= w.next && e.Epoch > latest.Epoch {
-				w.epochs.Assign(e.Epoch, e.Start)
-			}
-		}
-		w.epochs.TruncateFromStart(p.LocalStart())
-		remote := p.mu.epochs.Clone()
-		remote.TruncateFromEnd(p.LocalStart())
-		w.epochs.Precede(remote)
-		p.mu.epochs, p.mu.epochsUnsaved, rebuilt = w.epochs, true, 1
-		p.log.markDirtyLocked()
+		p.epochs.adoptScrubbed(w.epochs, w.next)
+		rebuilt = 1
 		p.checks.manifestDue.Store(true)
 	}
-	p.mu.epochsFrom = 0
-	return rebuilt, p.checkEpochFileLocked()
+	p.epochs.endDoubt()
+	if err := p.epochs.scrubFile(p.RecoveryPoint()); err != nil {
+		return rebuilt, p.log.ioFailed(err)
+	}
+	return rebuilt, nil
 }

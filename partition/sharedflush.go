@@ -1,7 +1,6 @@
 package partition
 
 import (
-	"bytes"
 	"errors"
 	"slices"
 
@@ -41,9 +40,9 @@ type volumeFlush struct {
 func (d durability) BeginVolumeFlush(v interface{ Holds(vfs.File) bool }, attach bool) (f *volumeFlush, ok bool) {
 	p := d.p
 	// Each flush that may be running has a temporary name of its own.
-	f = &volumeFlush{p: p, epochPath: vfs.TempName(p.epochPath() + ".next")}
+	f = &volumeFlush{p: p, epochPath: vfs.TempName(p.log.path(epochFile) + ".next")}
 	if attach {
-		if f.epochPath = vfs.TempName(p.epochPath() + ".attach"); !f.beginAttach() {
+		if f.epochPath = vfs.TempName(p.log.path(epochFile) + ".attach"); !f.beginAttach() {
 			return f, false
 		}
 	}
@@ -51,9 +50,7 @@ func (d durability) BeginVolumeFlush(v interface{ Holds(vfs.File) bool }, attach
 	f.generation, f.point, f.end, f.last = p.log.Generation(), p.journal.point.Load(), p.log.bounds(), p.log.Active()
 	from := p.RecoveryPoint()
 	unsynced := p.log.Unsynced(from)
-	if p.mu.epochsUnsaved {
-		f.epochs = p.mu.epochs.AppendText(nil)
-	}
+	f.epochs = p.epochs.unsavedText()
 	p.mu.Unlock()
 	// Two provisional segments must get their plain names in order, with a sync between them (seglog.L6).
 	if p.Err() != nil || slices.ContainsFunc(unsynced[:len(unsynced)-1], (*segment.Segment).Provisional) {
@@ -101,17 +98,13 @@ func (f *volumeFlush) appliesLocked() bool {
 	return f.p.Err() == nil && f.p.log.Generation() == f.generation && !f.last.Retired()
 }
 
-func (f *volumeFlush) hasCurrentEpochsLocked() bool {
-	return f.epochs != nil && bytes.Equal(f.epochs, f.p.mu.epochs.AppendText(nil))
-}
-
 // Rename gives a provisional segment and the new epoch file their names, and drafts the manifest.
 func (f *volumeFlush) Rename() bool {
 	p := f.p
 	p.changing.Lock()
 	defer p.changing.Unlock()
 	p.mu.Lock()
-	ok, currentEpochs := f.appliesLocked() && f.last.Promote() == nil, f.hasCurrentEpochsLocked()
+	ok, currentEpochs := f.appliesLocked() && f.last.Promote() == nil, p.epochs.isCurrent(f.epochs)
 	if ok && f.last.Base() > p.manifest.end {
 		f.manifest = p.describeLocked(f.end.LogEnd)
 	}
@@ -119,7 +112,7 @@ func (f *volumeFlush) Rename() bool {
 	if f.manifest != nil {
 		p.manifest.draft(f.manifest)
 	}
-	f.epochsRenamed = ok && currentEpochs && p.log.fs().Rename(f.epochPath, p.epochPath()) == nil
+	f.epochsRenamed = ok && currentEpochs && p.log.fs().Rename(f.epochPath, p.log.path(epochFile)) == nil
 	return ok
 }
 
@@ -151,10 +144,10 @@ func (f *volumeFlush) recordSyncs() bool {
 		f.point = &syncedEnd{id: f.newID}
 		p.journal.point.Store(f.point)
 	}
-	if f.epochsRenamed && f.hasCurrentEpochsLocked() {
-		p.mu.epochsUnsaved = false
+	if f.epochsRenamed {
+		p.epochs.noteSaved(f.epochs)
 	}
-	if p.mu.epochsUnsaved {
+	if p.epochs.isUnsaved() {
 		p.journal.advance(f.point, f.end)
 		return false
 	}

@@ -17,7 +17,7 @@ import (
 func (p opener) manifestFrom(s seglog.Summary) *manifest {
 	return &manifest{
 		Version: manifestVersion, Start: s.Start, End: s.End, GapsBelow: s.GapsBelow,
-		Epochs: p.epochsBelowLocked(s.End), EpochsFrom: math.MaxInt64, Damage: p.suspectGaps(s),
+		Epochs: p.epochs.below(s.End), EpochsFrom: math.MaxInt64, Damage: p.suspectGaps(s),
 	}
 }
 

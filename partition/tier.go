@@ -10,6 +10,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/removal"
 	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/partition/epoch"
 	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
 )
@@ -145,4 +146,14 @@ func (p *Partition) FollowTierOf(original *Partition) error {
 	}
 	_, err := p.DropLocal(mark.LocalStart)
 	return err
+}
+
+// AdoptEpochs takes those leader epochs of the tier that may have begun in a hole, where the log could not read its own. A repair learns
+// them from its source, but a hole that is left to the tier has none.
+func (p *Partition) AdoptEpochs(tiered []epoch.Entry) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.epochs.adoptInHoles(tiered) {
+		p.checks.manifestDue.Store(true)
+	}
 }

@@ -10,8 +10,8 @@ import (
 
 func (p committer) truncateLocked(to int64) error {
 	if end := p.LogEndOffset(); to >= end {
-		if p.mu.epochs.TruncateFromEnd(end) {
-			return p.mustSaveEpochsLocked()
+		if err := p.epochs.cutDurablyFrom(end); err != nil {
+			return p.log.fail(err)
 		}
 		return nil
 	}
@@ -47,10 +47,8 @@ func (p committer) truncateLocked(to int64) error {
 	if err != nil {
 		return p.log.fail(err)
 	}
-	if p.mu.epochs.TruncateFromEnd(to) {
-		if err := p.mustSaveEpochsLocked(); err != nil {
-			return err
-		}
+	if err := p.epochs.cutDurablyFrom(to); err != nil {
+		return p.log.fail(err)
 	}
 	if err = p.loadProducersLocked(min(to, p.HighWatermark()), to); err == nil {
 		err = p.correctProducersLocked(p.HighWatermark(), to)

@@ -151,3 +151,16 @@ func (p *Partition) Check(from, to int64) ([]Damage, error) {
 		}
 	}
 }
+
+// withEpochs adds the leader epochs to what a check expects. No checksum covers the epoch of a batch, so only they can reveal a wrong one.
+// Ordinary reads leave them out, because they need the lock.
+func (p *Partition) withEpochs() func(*segment.Expect) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	epochs, generation := p.epochs.onRecord(), p.Generation()
+	return func(x *segment.Expect) {
+		if p.Generation() == generation { // After a truncation they may describe other records.
+			x.Epoch = epochs
+		}
+	}
+}

@@ -1,7 +1,6 @@
 package partition
 
 import (
-	"maps"
 	"slices"
 	"sort"
 
@@ -84,59 +83,12 @@ func (v *view) skipAbortFree(segs []*segment.Segment) ([]*segment.Segment, error
 	return segs, nil
 }
 
-// unsettled caches the results of settledBelow by the first offset of the hole. It is valid for one checks.shape.
-type unsettled struct {
-	shape uint32
-	from  map[int64]int64
-}
-
-// settledBelow returns the first offset of the oldest transaction that is open where some damage begins, or else that beginning.
-// Its marker may be among the lost records, so nobody knows whether it was aborted.
-func (p *Partition) settledBelow(d Damage) (int64, error) {
-	now := unsettled{p.log.editCount(), map[int64]int64{}}
-	if known := p.checks.unsettled.Load(); known != nil && known.shape == now.shape {
-		if offset, ok := known.from[d.From]; ok {
-			return offset, nil
-		}
-		maps.Copy(now.from, known.from)
-	}
-	producers, err := p.producersAt(d.From)
-	if err == nil {
-		err = p.correctOpenTxns(producers)
-	}
-	if err != nil {
-		return 0, err
-	}
-	offset := d.From
-	if first, ok := producers.FirstOpen(); ok {
-		offset = min(offset, first)
-	}
-	now.from[d.From] = offset
-	p.checks.unsettled.Store(&now)
-	return offset, nil
-}
-
-// committedEnd lowers the bound of a reader of committed data, so that it gets no transaction that runs into damage.
-func (p *Partition) committedEnd(from, upper int64) (int64, error) {
-	for _, d := range p.Damage() {
-		if d.To <= from {
-			continue
-		}
-		settled, err := p.settledBelow(d)
-		if err == nil && from >= settled {
-			err = &DamageError{d}
-		}
-		return min(upper, settled), err
-	}
-	return upper, nil
-}
-
 // CleanableBelow returns the offset up to which a damaged log may be compacted. ok is false if the log has no damage.
 func (p *Partition) CleanableBelow() (offset int64, ok bool, err error) {
 	list := p.Damage()
 	if len(list) == 0 {
 		return 0, false, nil
 	}
-	offset, err = p.settledBelow(list[0])
+	offset, err = p.history.settledBelow(list[0])
 	return min(offset, p.log.From(list[0].From)[0].Base()), true, err
 }

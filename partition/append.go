@@ -85,7 +85,7 @@ func (p *Partition) appendLocked(b record.Batch, leaderEpoch int32, o AppendOpti
 	b.SetLeaderEpoch(leaderEpoch)
 	pb := producerBatch(b)
 	if b.HasProducerID() {
-		d, duplicate, err := p.checkProducerLocked(&pb, &o)
+		d, duplicate, err := p.producers.check(&pb, &o)
 		if err != nil {
 			return fmt.Errorf("%s: %w", p.log.name(), err)
 		}
@@ -102,9 +102,9 @@ func (p *Partition) appendLocked(b record.Batch, leaderEpoch int32, o AppendOpti
 	if err := p.writeLocked(b, b.LastOffset(), max(b.MaxTimestamp(), model.NoTimestamp), cfg, res); err != nil {
 		return err
 	}
-	known := p.mu.producers.Len()
+	known := p.producers.count()
 	if b.HasProducerID() {
-		p.mu.producers.Append(&pb)
+		p.producers.addBatch(&pb)
 	}
 	p.journal.noteBatch(b)
 	p.publishEndLocked(b.NextOffset(), o.OnlyReplica, known)
@@ -113,38 +113,12 @@ func (p *Partition) appendLocked(b record.Batch, leaderEpoch int32, o AppendOpti
 	return nil
 }
 
-// checkProducerLocked checks a batch against the producer state. A batch that seems out of order may be a retry of one
-// that is only in the log, so the log is searched before the batch is refused.
-func (p *Partition) checkProducerLocked(b *producer.Batch, o *AppendOptions) (producer.Duplicate, bool, error) {
-	d, duplicate, err := p.mu.producers.Check(b, o.Origin, o.Verification)
-	if err == nil && o.Producers != nil && !p.mu.producers.Has(b.ProducerID) {
-		return d, false, o.Producers.AdmitProducer(p.mu.producers.Len())
-	}
-	if !errors.Is(err, kerr.OutOfOrderSequenceNumber) {
-		return d, duplicate, err
-	}
-	if below, partial := p.mu.producers.Partial(b.ProducerID); partial { // mutant: last-batch-only
-		if rerr := p.recallLocked(b.ProducerID, below); rerr != nil {
-			return d, false, p.log.ioFailed(rerr)
-		}
-		if d, duplicate, err = p.mu.producers.Check(b, o.Origin, o.Verification); err != nil && p.mu.producers.MayRepeat(b) {
-			err = &RecallError{b.ProducerID}
-		}
-	}
-	return d, duplicate, err
-}
-
-func producerBatch(b record.Batch) producer.Batch {
-	return producer.Batch{ProducerID: b.ProducerID(), ProducerEpoch: b.ProducerEpoch(), BaseSequence: b.BaseSequence(),
-		BaseOffset: b.BaseOffset(), LastOffset: b.LastOffset(), MaxTimestamp: b.MaxTimestamp(), Transactional: b.IsTransactional()}
-}
-
 // StartVerification reports whether a transactional batch would open a transaction, which its coordinator must verify
 // first. It returns the guard to pass to the append. epochBump is set for clients of transaction version 2 (KIP-890).
 func (p *Partition) StartVerification(id int64, epoch int16, baseSequence int32, epochBump bool, now time.Time) (producer.Guard, bool, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.mu.producers.StartVerification(id, epoch, baseSequence, epochBump, now.UnixMilli())
+	return p.producers.startVerification(id, epoch, baseSequence, epochBump, now)
 }
 
 // AppendMarker ends a producer's transaction with a control batch.
@@ -160,52 +134,21 @@ func (p *Partition) AppendMarker(m model.Marker, leaderEpoch int32) (AppendResul
 	b.SetBaseOffset(p.LogEndOffset())
 	b.SetLeaderEpoch(leaderEpoch)
 	pm := producer.MarkerBatch{Marker: m, Offset: b.BaseOffset(), Timestamp: b.MaxTimestamp()}
-	if err := p.mu.producers.CheckMarker(&pm); err != nil {
+	if err := p.producers.checkMarker(&pm); err != nil {
 		return res, fmt.Errorf("%s: %w", p.log.name(), err)
 	}
 	p.epochs.beginIfNewer(leaderEpoch, b.BaseOffset())
 	if err := p.writeLocked(b, b.LastOffset(), b.MaxTimestamp(), p.Config(), &res); err != nil {
 		return res, err
 	}
-	known := p.mu.producers.Len()
+	known := p.producers.count()
 	if !syncmarker.Is(m) { // That belongs to no producer.
-		applyMarker(&p.mu.producers, &pm, p.log.Active())
+		p.producers.addMarker(&pm)
 	}
 	p.journal.noteBatch(b)
 	p.publishEndLocked(b.NextOffset(), false, known)
 	res.FirstOffset, res.LastOffset, res.LogStartOffset = b.BaseOffset(), b.LastOffset(), p.LogStartOffset()
 	return res, nil
-}
-
-// applyMarker applies a marker in s to the producer state, and adds an aborted transaction to the index of s.
-func applyMarker(producers *producer.State, m *producer.MarkerBatch, s *segment.Segment) {
-	if c, ended := producers.AppendMarker(m); ended && c.Aborted {
-		s.AddAborted(segment.Aborted{ProducerID: c.ProducerID, FirstOffset: c.FirstOffset, LastOffset: c.LastOffset, LastStableOffset: c.LastStableOffset})
-	}
-}
-
-// applyBatch applies a batch in s to the producer state, during replication and recovery.
-func applyBatch(producers *producer.State, b record.Batch, s *segment.Segment) error {
-	if !b.HasProducerID() {
-		return nil
-	}
-	if !b.IsControl() {
-		pb := producerBatch(b)
-		producers.Append(&pb)
-		return nil
-	}
-	m, ok, err := markerBatch(b)
-	if ok {
-		applyMarker(producers, &m, s)
-	}
-	return err
-}
-
-// markerBatch parses a control batch. ok is false if it is invalid or does not end a transaction.
-func markerBatch(b record.Batch) (m producer.MarkerBatch, ok bool, err error) {
-	m.ProducerID, m.ProducerEpoch, m.Offset, m.Timestamp = b.ProducerID(), b.ProducerEpoch(), b.BaseOffset(), b.MaxTimestamp()
-	m.Commit, m.CoordinatorEpoch, ok, err = record.ParseEndTxnMarker(b)
-	return m, ok, err
 }
 
 // writeLocked writes batches at the end of the log, in a new segment where one is due.
@@ -250,9 +193,7 @@ func (p *Partition) activateLocked(s *segment.Segment) error {
 // publishEndLocked publishes a new log end, and the high watermark with it when everything is committed at once. known is the number
 // of producers before the append.
 func (p *Partition) publishEndLocked(end int64, committed bool, known int) {
-	if added := p.mu.producers.Len() - known; added > 0 && p.newIDs != nil {
-		p.newIDs(added)
-	}
+	p.producers.reportAdded(known)
 	active := p.log.Active()
 	p.log.publishLocked(func(b *bounds) {
 		b.LogEnd, b.activeBase, b.endPos = end, active.Base(), active.Size()

@@ -1,11 +1,8 @@
 package partition
 
 import (
-	"iter"
-
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/partition/epoch"
-	"github.com/kbroker/kbroker/protocol/record"
 )
 
 // chunk is what one read of another log has returned, while it is appended to this one. The chunk of a compacted log may cover years
@@ -21,19 +18,6 @@ type chunk struct {
 	holdsChanging bool
 	// epochsSavedTo is the offset up to which the epoch file was written in advance, or 0.
 	epochsSavedTo int64
-}
-
-// wholeBatches yields the headers of the complete batches at the beginning of recs. It verifies no checksum.
-func wholeBatches(recs []byte) iter.Seq[record.Header] {
-	return func(yield func(record.Header) bool) {
-		for rest := recs; len(rest) >= record.HeaderSize; {
-			h, err := record.ParseHeader(rest)
-			if err != nil || h.Size() > int64(len(rest)) || !yield(h) {
-				return
-			}
-			rest = rest[h.Size():]
-		}
-	}
 }
 
 // rollTime returns the timestamp by which the age of the active segment is judged before the next run. As in Kafka, only the first

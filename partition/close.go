@@ -54,7 +54,7 @@ func (p *Partition) writeLastLocked() error {
 	if err := p.log.Active().Seal(); err != nil {
 		return err
 	}
-	if err := p.snapshots.take(&p.mu.producers); err != nil {
+	if err := p.producers.takeSnapshot(); err != nil {
 		return err
 	}
 	text := p.epochs.unsavedText()

@@ -84,7 +84,7 @@ func TestACopyLeavesOutExpiredProducers(t *testing.T) {
 		require.NoError(t, err)
 		b.part.ExpireCopiedProducers(answer, committed)
 		var ids []int64
-		for p := range b.part.mu.producers.All() {
+		for p := range b.part.producers.all() {
 			ids = append(ids, p.ProducerID)
 		}
 		require.Equal(t, want, ids, "the source has committed %d offsets", committed)

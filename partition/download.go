@@ -160,7 +160,7 @@ func (w *download) joinDisk() error {
 	var aborted []segment.Aborted
 	err := w.p.readConsistent(func(v *view) (err error) {
 		v.use(v.from(w.To)[0])
-		if onDisk, err = w.p.producersAt(w.To); err == nil {
+		if onDisk, err = w.p.history.producersAt(w.To); err == nil {
 			aborted, err = v.abortedOverlapping(offsetRange{w.From, w.To})
 		}
 		return err

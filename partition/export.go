@@ -69,7 +69,7 @@ func (v *view) describeExport(want offsetRange, e *Export) (segs []*segment.Segm
 			want.from, want.to, v.local, v.b.LastStable, kerr.OffsetOutOfRange)
 	}
 	// Damage above the range matters too, if it may hide the marker of a transaction in the range.
-	settled, err := v.p.committedEnd(want.from, want.to)
+	settled, err := v.p.history.committedEnd(want.from, want.to)
 	if err != nil {
 		return nil, err
 	}

@@ -2,7 +2,6 @@ package partition
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -72,11 +71,7 @@ func (p *Partition) ExpireCopiedProducers(recs []byte, below int64) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	now := time.Now().UnixMilli()
-	for h := range wholeBatches(recs) {
-		p.mu.producers.ExpireBelow(h.ProducerID, below, now, p.expirationMs())
-	}
-	p.producersExpiredBelow.Store(min(below, p.LogEndOffset()))
+	p.producers.expireCopied(recs, below)
 }
 
 // endChunk takes back the epochs that were saved for batches which have not been appended after all. Another leader may have other
@@ -152,11 +147,6 @@ func nextRun(recs []byte, room, gapLimit int64) (r run, err error) {
 	return r, nil
 }
 
-// beginsBelow reports whether recs begins with the header of a batch below an offset.
-func beginsBelow(recs []byte, offset int64) bool {
-	return len(recs) >= record.HeaderSize && record.Batch(recs).BaseOffset() < offset
-}
-
 func (p *Partition) follow(r *run, c *chunk, cfg *config.Topic, res *AppendResult) error {
 	if o := p.Offsets(); r.base < o.LogEnd && o.LogStart == o.LogEnd && record.Batch(r.batches).LastOffset() >= o.LogEnd {
 		// The leader's log start lies inside the first batch, and so does the only offset that this empty log could ask for.
@@ -230,11 +220,11 @@ func (p *Partition) followLocked(r *run, c *chunk, cfg *config.Topic, res *Appen
 		p.epochs.cutFrom(p.LogEndOffset()) // The next leader may have batches of an earlier epoch there.
 		return err
 	}
-	known := p.mu.producers.Len()
+	known := p.producers.count()
 	for rest := r.batches; len(rest) > 0; { // Batches without a producer count too: a sync marker has none.
 		b, err := record.ParseBatch(rest)
 		if err == nil {
-			err = applyBatch(&p.mu.producers, b, p.log.Active())
+			err = p.producers.addStored(b, p.log.Active())
 		}
 		if err != nil {
 			return p.log.fail(err)

@@ -68,12 +68,12 @@ func (m *markerSearch) openTransactions(tier TierEnd) (open []producer.Info, err
 	p, offset := m.p, m.d.From
 	producers, err := m.replayFrom(tier)
 	if err == nil && len(p.holes.in(0, m.tierEnd)) == 0 { // Only the log has the transactions that were compacted before their upload.
-		producers, err = p.producersAt(offset)
+		producers, err = p.history.producersAt(offset)
 	}
 	if err != nil {
 		return nil, err
 	}
-	err = p.correctOpenTxns(producers)
+	err = p.history.correctOpenTxns(producers)
 	for txn := range producers.All() {
 		if 0 <= txn.TxnFirstOffset && txn.TxnFirstOffset < offset {
 			open = append(open, txn)
@@ -92,7 +92,7 @@ func (m *markerSearch) replayFrom(tier TierEnd) (producers *producer.State, err 
 	if err := producers.Load(tier.Snapshot, 0, math.MaxInt64); err != nil {
 		return nil, err
 	}
-	err = m.p.replay(producers, tier.Offset, m.d.From)
+	err = m.p.history.replay(producers, tier.Offset, m.d.From)
 	m.tierEnd = tier.Offset
 	maps.Copy(m.decided, tier.Committed)
 	maps.DeleteFunc(m.decided, func(id int64, _ bool) bool {
@@ -224,7 +224,7 @@ type sequel struct {
 
 func (p *Partition) sequelOf(txn producer.Info, d Damage) (q sequel, err error) {
 	p.mu.Lock()
-	now, known := p.mu.producers.Get(txn.ProducerID)
+	now, known := p.producers.get(txn.ProducerID)
 	end := p.LogEndOffset()
 	p.mu.Unlock()
 	later := p.holes.in(d.To, end)

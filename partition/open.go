@@ -25,13 +25,15 @@ func Open(ctx context.Context, o Options) (*Partition, error) {
 		o.FS = vfs.OS{}
 	}
 	p := &Partition{
-		expiration: o.ProducerIDExpiration,
-		pointDue:   o.PointDue, newIDs: o.ProducersAdded, setAside: o.SetAside,
+
+		pointDue: o.PointDue, setAside: o.SetAside,
 	}
 	p.asOwner = segmentOwner{&p.holes, &p.checks, &p.upkeep, o.Damaged}
 	p.log.init(&o, &p.asOwner)
 	p.manifest.log, p.snapshots.log, p.pointFile.log = &p.log, &p.log, &p.log
 	p.holes.init(&p.log)
+	p.history.init(&p.log, &p.holes, &p.snapshots)
+	p.producers.init(&p.log, &p.holes, &p.history, &p.snapshots, &o)
 	p.epochs.init(&p.log, &p.holes)
 	p.upkeep.init(&p.log, o.NeedsUpkeep)
 	err := opener{p}.open(ctx, &o)
@@ -39,7 +41,9 @@ func Open(ctx context.Context, o Options) (*Partition, error) {
 		err = opener{p}.finishDamage(ctx)
 	}
 	if err == nil && o.Original != nil {
-		keepProducers(p, o.Original)
+		o.Original.mu.Lock()
+		p.producers.catchUpWith(&o.Original.producers)
+		o.Original.mu.Unlock()
 	}
 	if err == nil {
 		openUnverified(p, p.checks.opening.skipped, p.checks.opening.otherFiles)
@@ -112,16 +116,6 @@ func (p opener) open(ctx context.Context, o *Options) (err error) {
 	}
 	o.LogStartOffset = logStart
 	return p.finishOpen(o, start, end, scannedFrom, doubtFrom)
-}
-
-// keepProducers gives a copy the producers that loading a snapshot has left out. Nobody else can lock the new log yet.
-func keepProducers(p, original *Partition) {
-	original.mu.Lock()
-	defer original.mu.Unlock()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.mu.producers.CatchUp(&original.mu.producers, original.LogEndOffset())
-	p.producersExpiredBelow.Store(original.producersExpiredBelow.Load())
 }
 
 // finishDamage handles the damage that has ended since the last run, and that which only this Open can know of.
@@ -256,14 +250,14 @@ func (p opener) finishOpen(o *Options, start, end, scannedFrom, doubtFrom int64)
 	pt := points{p.Partition}.forRecovery()
 	otherStart := len(p.snapshots.between(0, scannedFrom)) != len(p.snapshots.between(0, hw)) || (pt != nil && pt.End > hw)
 	if scannedFrom == model.NoOffset || p.holes.any() || otherStart {
-		if err := p.loadProducersLocked(hw, end); err != nil {
+		if err := p.producers.reload((points{p.Partition}), hw, end); err != nil {
 			return err
 		}
 	}
-	if err := p.correctProducersLocked(hw, end); err != nil {
+	if err := p.producers.correctForCompaction(hw, end); err != nil {
 		return err
 	}
-	p.log.publishLocked(func(b *bounds) { b.LastStable = max(b.LogStart, p.mu.producers.LastStable(hw)) })
+	p.log.publishLocked(func(b *bounds) { b.LastStable = p.producers.lastStable(b) })
 	return nil
 }
 

@@ -3,31 +3,28 @@ package partition
 import (
 	"errors"
 	"io"
-	"math"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/vfs"
-	"github.com/kbroker/kbroker/partition/producer"
 	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
 )
 
 // Partition is one replica's log. All methods are safe for concurrent use. Readers take no lock.
 type Partition struct {
-	log     localLog
-	holes   holeTracker
-	epochs  leaderEpochs
-	upkeep  upkeep
-	asOwner segmentOwner
+	log       localLog
+	holes     holeTracker
+	epochs    leaderEpochs
+	producers producerState
+	history   producerHistory
+	upkeep    upkeep
+	asOwner   segmentOwner
 	// expiration, needsUpkeep, pointDue, newIDs, damaged and setAside are those of Options.
-	expiration time.Duration
-	pointDue   func()
-	newIDs     func(n int)
-	setAside   func(from, to int64, batches io.Reader, size int64) error
+	pointDue func()
+	setAside func(from, to int64, batches io.Reader, size int64) error
 
 	manifest  manifestFiles
 	snapshots snapshotFiles
@@ -37,8 +34,6 @@ type Partition struct {
 	journal  journalState
 	// deletedBelow is the result of DeletedBelow.
 	deletedBelow atomic.Int64
-	// producersExpiredBelow is ReadResult.ProducersExpiredBelow.
-	producersExpiredBelow atomic.Int64
 
 	checks  checks
 	erasure erasureState
@@ -51,8 +46,7 @@ type Partition struct {
 	// can run then anyway.
 	mu struct {
 		sync.Mutex
-		producers producer.State
-		samples   samples
+		samples samples
 		// recentPoints has up to three points above the durable one, in order.
 		recentPoints []*point
 		closed       bool
@@ -114,7 +108,7 @@ func (p *Partition) Fail(cause error) { _ = p.log.fail(cause) }
 // setWatermarkLocked moves the high watermark, clamped to the log, and with it the last stable offset.
 func (p *Partition) setWatermarkLocked(b *bounds, hw int64) {
 	b.HighWatermark = min(max(hw, p.log.localStartOf(b)), b.LogEnd)
-	b.LastStable = max(b.LogStart, p.mu.producers.LastStable(b.HighWatermark))
+	b.LastStable = p.producers.lastStable(b)
 }
 
 // RaiseHighWatermark is SetHighWatermark for concurrent callers. It never lowers the high watermark, so a late call with
@@ -143,45 +137,11 @@ func (p *Partition) SetHighWatermark(hw int64) bool {
 	return p.log.bounds().Offsets != before
 }
 
-// DescribeProducers lists the producers by id.
-func (p *Partition) DescribeProducers() []ProducerState {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return slices.Collect(p.mu.producers.All())
-}
-
-// DescribeProducer returns one producer, if the log knows it.
-func (p *Partition) DescribeProducer(id int64) (ProducerState, bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.mu.producers.Get(id)
-}
-
-// HasLateTransaction reports whether the oldest open transaction has been silent for longer than limit. Readers of committed data and
-// the cleaner stop there.
-func (p *Partition) HasLateTransaction(now time.Time, limit time.Duration) bool {
-	if b := p.log.bounds(); b.LastStable == b.HighWatermark {
-		return false // the common case takes no lock, because every metrics scrape asks every partition
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.mu.producers.Late(now.UnixMilli(), limit.Milliseconds())
-}
-
 // ExpireProducers forgets the producers that have been silent for longer than expiration, which replaces Options.ProducerIDExpiration.
 func (p *Partition) ExpireProducers(now time.Time, expiration time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.expiration = expiration
-	p.mu.producers.Expire(now.UnixMilli(), p.expirationMs())
-	p.producersExpiredBelow.Store(p.LogEndOffset())
-}
-
-func (p *Partition) expirationMs() int64 {
-	if p.expiration <= 0 {
-		return math.MaxInt64
-	}
-	return p.expiration.Milliseconds()
+	p.producers.expire(now, expiration)
 }
 
 // Flush makes everything durable that was appended before the call, and moves the recovery point there.
@@ -276,7 +236,6 @@ type checks struct {
 	rebuilding sync.Mutex
 	opening    *opening // nil once Open has returned
 	abortFree  atomic.Pointer[abortFree]
-	unsettled  atomic.Pointer[unsettled]
 	unverified atomic.Pointer[Unverified]
 }
 

@@ -44,7 +44,7 @@ func (ps points) forRecovery() *point {
 func (ps points) resumeLocked(pt *point) (*segment.Checker, error) {
 	p := ps.p
 	checker, ok := pt.Resume(pt.in)
-	if !ok || pt.loadProducers(&p.mu.producers) != nil { // mutant: point-without-producers
+	if !ok || p.producers.restore(pt) != nil { // mutant: point-without-producers
 		return nil, errPointUnfit
 	}
 	for _, e := range pt.Epochs {

@@ -44,7 +44,7 @@ func (ps points) backlog() int64 {
 	return max(0, n)
 }
 
-func (ps points) stateBytesLocked() int64 { return producerBytes * int64(ps.p.mu.producers.Len()) }
+func (ps points) stateBytesLocked() int64 { return producerBytes * int64(ps.p.producers.count()) }
 
 // dueLocked reports whether the durable point should advance. What is derived from a damaged log may be wrong (partition.P9).
 func (ps points) dueLocked() bool {
@@ -96,7 +96,7 @@ func (ps points) takeLocked() {
 	if s.IndexSuspect() {
 		return
 	}
-	pt := &point{Version: pointVersion, Prefix: s.Prefix(p.LogEndOffset()), in: s, frozen: p.mu.producers.Freeze()}
+	pt := &point{Version: pointVersion, Prefix: s.Prefix(p.LogEndOffset()), in: s, frozen: p.producers.freeze()}
 	recent, committed := p.mu.recentPoints, ps.countUpToLocked(p.HighWatermark())
 	recent = slices.Delete(recent, min(committed+1, len(recent)), len(recent))
 	p.mu.recentPoints = append(slices.Delete(recent, 0, max(0, committed-1)), pt)
@@ -130,18 +130,6 @@ func (ps points) loadLocked(into *producer.State, above, limit int64) (at int64,
 		return 0, false
 	}
 	return pt.End, pt.loadProducers(into) == nil
-}
-
-// producersAt is Partition.producersAt, but replays only from a point if there is one.
-func (ps points) producersAt(offset int64) (*producer.State, error) {
-	p, state := ps.p, &producer.State{}
-	p.mu.Lock()
-	from, ok := ps.loadLocked(state, p.log.From(offset)[0].Base(), offset)
-	p.mu.Unlock()
-	if !ok {
-		return p.producersAt(offset)
-	}
-	return state, p.replay(state, from, offset)
 }
 
 func (ps points) forgetLocked(which func(place) bool) {

@@ -79,7 +79,7 @@ func (p opener) adoptPutBack(ctx context.Context) error {
 }
 
 func (p opener) deriveAgain(ctx context.Context, s *segment.Segment) error {
-	producers, err := p.producersAt(s.Base())
+	producers, err := p.history.producersAt(s.Base())
 	if err != nil {
 		return err
 	}

@@ -132,7 +132,7 @@ func (v *view) stale() bool {
 
 func (b *bounds) emptyResult(p *Partition, r *ReadRequest) ReadResult {
 	res := ReadResult{HighWatermark: b.HighWatermark, LastStableOffset: b.LastStable, LogStartOffset: b.LogStart, LogEndOffset: b.LogEnd}
-	res.ProducersExpiredBelow = min(p.producersExpiredBelow.Load(), b.HighWatermark)
+	res.ProducersExpiredBelow = min(p.producers.expiredBelow(), b.HighWatermark)
 	if r.WithAborted {
 		res.Aborted = []AbortedTxn{}
 	}
@@ -153,7 +153,7 @@ func (p *Partition) read(v *view, r *ReadRequest) (ReadResult, error) {
 	}
 	if r.WithAborted { // mutant: expose-unsettled
 		var err error
-		if upper, err = p.committedEnd(r.Offset, upper); err != nil {
+		if upper, err = p.history.committedEnd(r.Offset, upper); err != nil {
 			return res, err
 		}
 	}

@@ -130,7 +130,7 @@ func (p opener) recoverSegment(segs []*segment.Segment, hasProducers bool, buf [
 	}
 	// The producer state at the base of a segment determines which transactions its markers abort (partition.P9).
 	if !hasProducers {
-		if err := p.loadProducersLocked(s.Base(), s.Base()); err != nil {
+		if err := p.producers.reload((points{p.Partition}), s.Base(), s.Base()); err != nil {
 			return 0, false, err
 		}
 	}
@@ -141,7 +141,7 @@ func (p opener) recoverSegment(segs []*segment.Segment, hasProducers bool, buf [
 // leaveRoomForMarkers ends the log with a hole of one offset for each open transaction, and returns the new end.
 func (p opener) leaveRoomForMarkers(end int64) int64 {
 	s, to := p.log.Active(), end
-	for known := range p.mu.producers.All() {
+	for known := range p.producers.all() {
 		if known.TxnFirstOffset >= 0 {
 			to++
 		}
@@ -210,7 +210,7 @@ func (p opener) scan(segs []*segment.Segment, checker *segment.Checker, buf []by
 			if pos-reported >= segment.ScanSize {
 				report(pos)
 			}
-			return applyBatch(&p.mu.producers, b, s)
+			return p.producers.addStored(b, s)
 		},
 		Hole: func(h segment.Hole, _ bool) error {
 			if !mayBeTorn || h.From < o.synced {

@@ -9,25 +9,6 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-// producersAt returns the producers as they were at an offset, from the nearest snapshot at the base of a segment. It takes no lock.
-func (p *Partition) producersAt(offset int64) (*producer.State, error) {
-	for at := offset; ; at-- {
-		base := p.log.From(at)[0].Base()
-		state, err := p.snapshots.at(base)
-		if err != nil {
-			return nil, err
-		}
-		if state == nil && base > p.FirstSegmentBase() {
-			at = base
-			continue
-		}
-		if state == nil {
-			state = &producer.State{}
-		}
-		return state, p.replay(state, base, offset)
-	}
-}
-
 // reindexing derives the indexes of one segment from its good batches, beside the indexes that are in use.
 type reindexing struct {
 	p          *Partition
@@ -98,7 +79,7 @@ func (r *reindexing) installLocked() error {
 
 // reindexLocked rebuilds the indexes of a segment while appends wait.
 func (p *Partition) reindexLocked(s *segment.Segment) error {
-	producers, err := p.producersAt(s.Base())
+	producers, err := p.history.producersAt(s.Base())
 	if err != nil {
 		return err
 	}
@@ -132,7 +113,7 @@ func (p *Partition) rebuildIndexes() (n int, err error) {
 		if !s.IndexSuspect() {
 			continue
 		}
-		producers, err := p.producersAt(s.Base())
+		producers, err := p.history.producersAt(s.Base())
 		if err == nil {
 			err = p.reindex(s, producers, nil)
 		}

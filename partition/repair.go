@@ -127,7 +127,7 @@ func (r *repair) rewrite(ctx context.Context) (err error) {
 	}
 	p.withEpochs()(&x)
 	r.end = x.End
-	if r.producers, err = p.producersAt(r.old.Base()); err != nil {
+	if r.producers, err = p.history.producersAt(r.old.Base()); err != nil {
 		return err
 	}
 	if err := r.new.Begin(r.old.Base()); err != nil {
@@ -259,7 +259,7 @@ func (r *repair) swap() error {
 	// A transaction that began in the hole was taken for open. Its batches show now whether compaction has removed its marker.
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if err := p.correctOpenTxns(&p.mu.producers); err != nil {
+	if err := p.producers.correctOpenTxns(); err != nil {
 		return p.log.fail(err) // the next Open derives the producers again
 	}
 	p.log.publishLocked(func(b *bounds) { p.setWatermarkLocked(b, b.HighWatermark) })

@@ -75,7 +75,7 @@ func (r *repair) agreesWith(saved *producer.State) bool {
 		}
 	}
 	r.p.mu.Lock()
-	expiration, now := r.p.expirationMs(), time.Now().UnixMilli()
+	expiration, now := r.p.producers.expirationMs(), time.Now().UnixMilli()
 	r.p.mu.Unlock()
 	for own := range r.producers.All() {
 		atSource, ok := saved.Get(own.ProducerID)
@@ -93,11 +93,10 @@ func (r *repair) agreesWith(saved *producer.State) bool {
 // adoptProducersLocked puts the replay in the place of the producers, once it has reached the log end.
 func (r *repair) adoptProducersLocked() error {
 	p := r.p
-	if err := p.correctOpenTxns(r.producers); err != nil {
+	if err := p.history.correctOpenTxns(r.producers); err != nil {
 		return err
 	}
-	p.mu.producers.Adopt(r.producers)
-	p.mu.producers.Expire(time.Now().UnixMilli(), p.expirationMs())
+	p.producers.adopt(r.producers)
 	p.log.publishLocked(func(b *bounds) { p.setWatermarkLocked(b, b.HighWatermark) })
 	// Those of clean stops were taken from the producers in memory.
 	for _, at := range p.snapshots.between(r.want.from+1, math.MaxInt64) {

@@ -50,11 +50,11 @@ func (p *Partition) ReloadProducers() error {
 	}
 	p.log.markDirtyLocked()
 	end := p.LogEndOffset()
-	if err := errors.Join(points{p}.discardLocked(everywhere), p.snapshots.dropAbove(-1), p.loadProducersLocked(-1, end)); err != nil {
+	if err := errors.Join(points{p}.discardLocked(everywhere), p.snapshots.dropAbove(-1), p.producers.reload((points{p}), -1, end)); err != nil {
 		return p.log.fail(err)
 	}
-	p.log.publishLocked(func(b *bounds) { b.LastStable = max(b.LogStart, p.mu.producers.LastStable(b.HighWatermark)) })
-	if err := p.snapshots.take(&p.mu.producers); err != nil {
+	p.log.publishLocked(func(b *bounds) { b.LastStable = p.producers.lastStable(b) })
+	if err := p.producers.takeSnapshot(); err != nil {
 		return p.log.ioFailed(err)
 	}
 	return nil

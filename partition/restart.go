@@ -56,7 +56,7 @@ func (p *Partition) StartPointAt(offset int64) (start StartPoint, err error) {
 func (v *view) snapshot(offset int64) ([]byte, error) {
 	s := v.from(offset)[0]
 	v.use(s)
-	producers, err := v.p.producersForStart(offset)
+	producers, err := v.p.history.producersForStart(offset)
 	if err != nil {
 		return nil, err
 	}
@@ -64,23 +64,6 @@ func (v *view) snapshot(offset int64) ([]byte, error) {
 		return nil, &DamageError{damage[0]}
 	}
 	return producers.AppendSnapshot(nil), nil
-}
-
-// producersForStart returns the producers for a log that begins at an offset. It leaves out the transactions whose batches
-// below the offset are all compacted. Their markers may be gone, and that log's last stable offset would never move.
-func (p *Partition) producersForStart(offset int64) (*producer.State, error) {
-	producers, err := p.producersAt(offset)
-	if err != nil {
-		return nil, err
-	}
-	producers.CorrectOpen(func(id, first int64) (at int64, ok bool) {
-		if err != nil || first >= p.GapsBelow() {
-			return first, true
-		}
-		at, ok, err = p.firstTxnBatch(id, first)
-		return at, ok && at < offset
-	})
-	return producers, err
 }
 
 // restartLocked drops the whole log. Only a tiered one needs a plan, because it begins with producers and epochs.
@@ -101,12 +84,11 @@ func (p committer) restartLocked(start StartPoint) error {
 	// From here on the next Open would carry the plan out, so the log must take no append until it is gone.
 	p.log.noteEdit()
 	p.log.publishLocked(func(b *bounds) { b.endPos = -1 })
-	p.mu.producers.Reset()
-	p.producersExpiredBelow.Store(0)
+	p.producers.clear()
 	if !p.tiered {
 		err = plan.emptyLocked(p.Partition, start.Offset, start.Offset)
 	} else if err = plan.applyLocked(p.Partition); err == nil {
-		err = p.mu.producers.Load(plan.Snapshot, time.Now().UnixMilli(), p.expirationMs())
+		err = p.producers.loadSnapshot(plan.Snapshot)
 	}
 	if err != nil {
 		return p.log.fail(err)
@@ -133,7 +115,7 @@ func (p committer) planRestart(start StartPoint) (*restartPlan, error) {
 	if len(start.Snapshot) == 0 {
 		start.Snapshot = producers.AppendSnapshot(nil)
 	}
-	if err := producers.Load(start.Snapshot, 0, p.expirationMs()); err != nil {
+	if err := producers.Load(start.Snapshot, 0, p.producers.expirationMs()); err != nil {
 		return nil, fmt.Errorf("%s cannot continue at %d: %w", p.log.name(), start.Offset, err)
 	}
 	mark.LogStart, mark.LocalStart, mark.FetchFloor = start.LogStart, start.Offset, 0

@@ -67,7 +67,7 @@ func (p *Partition) ageLocked(s *segment.Segment, maxTime int64) (time.Duration,
 // rollLocked snapshots the producers, seals the active segment and starts a new one. It does not sync; Flush does that
 // later. base must be where the last record ends.
 func (p *Partition) rollLocked(base int64) error {
-	if err := p.snapshots.take(&p.mu.producers); err != nil {
+	if err := p.producers.takeSnapshot(); err != nil {
 		return err
 	}
 	if err := p.log.Roll(base); err != nil {

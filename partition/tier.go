@@ -108,7 +108,7 @@ func (p editor) keepSnapshotAt(base int64) error {
 	if saved != nil {
 		return vfs.SyncFile(p.log.fs(), p.snapshots.path(base))
 	}
-	producers, err := p.producersForStart(base)
+	producers, err := p.history.producersForStart(base)
 	if err != nil {
 		return err
 	}

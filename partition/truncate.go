@@ -4,6 +4,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/kbroker/kbroker/partition/producer"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"
 )
@@ -50,8 +51,8 @@ func (p committer) truncateLocked(to int64) error {
 	if err := p.epochs.cutDurablyFrom(to); err != nil {
 		return p.log.fail(err)
 	}
-	if err = p.loadProducersLocked(min(to, p.HighWatermark()), to); err == nil {
-		err = p.correctProducersLocked(p.HighWatermark(), to)
+	if err = p.producers.reload((points{p.Partition}), min(to, p.HighWatermark()), to); err == nil {
+		err = p.producers.correctForCompaction(p.HighWatermark(), to)
 	}
 	if err == nil {
 		err = p.persistLogEndLocked(to) // with a snapshot of the producers as they are now
@@ -60,10 +61,9 @@ func (p committer) truncateLocked(to int64) error {
 		return p.log.fail(err)
 	}
 	active := p.log.Active()
-	hw := p.HighWatermark()
 	p.log.publishLocked(func(b *bounds) {
 		b.activeBase, b.endPos = active.Base(), active.Size()
-		b.LastStable = max(b.LogStart, p.mu.producers.LastStable(hw))
+		b.LastStable = p.producers.lastStable(b)
 	})
 	return nil
 }
@@ -80,7 +80,16 @@ func (p *Partition) mayBeCompactedBeyond(offset, cleanUpTo int64) bool {
 	if offset < max(changedBelow, activeBase) {
 		return true
 	}
-	producers, err := points{p}.producersAt(offset)
+	producers := &producer.State{}
+	p.mu.Lock()
+	from, hasPoint := points{p}.loadLocked(producers, p.log.From(offset)[0].Base(), offset)
+	p.mu.Unlock()
+	var err error
+	if hasPoint {
+		err = p.history.replay(producers, from, offset)
+	} else {
+		producers, err = p.history.producersAt(offset)
+	}
 	return err != nil || producers.LastStable(offset) < changedBelow
 }
 

@@ -182,3 +182,10 @@ type TimedOffset struct {
 	Offset, Timestamp int64
 	LeaderEpoch       int32
 }
+
+// ProducerLimit decides whether a partition may remember one more producer id.
+type ProducerLimit interface {
+	// AdmitProducer returns the error for the batch of an unknown producer, or nil. known is the number of producers that the
+	// partition has. It runs under the partition's lock, and must not call any partition.
+	AdmitProducer(known int) error
+}

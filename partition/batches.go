@@ -1,0 +1,68 @@
+package partition
+
+import (
+	"iter"
+
+	"github.com/kbroker/kbroker/partition/producer"
+	"github.com/kbroker/kbroker/partition/segment"
+	"github.com/kbroker/kbroker/protocol/record"
+)
+
+// applyBatch applies a batch in s to some producers, and adds a transaction that it aborts to the index of s.
+func applyBatch(producers *producer.State, b record.Batch, s *segment.Segment) error {
+	if !b.HasProducerID() {
+		return nil
+	}
+	if !b.IsControl() {
+		pb := producerBatch(b)
+		producers.Append(&pb)
+		return nil
+	}
+	m, ok, err := markerBatch(b)
+	if ok {
+		applyMarker(producers, &m, s)
+	}
+	return err
+}
+
+// applyMarker is applyBatch for a marker. It does not say where its transaction began, so the index entry depends on the producers.
+func applyMarker(producers *producer.State, m *producer.MarkerBatch, s *segment.Segment) {
+	if c, ended := producers.AppendMarker(m); ended && c.Aborted {
+		s.AddAborted(segment.Aborted{ProducerID: c.ProducerID, FirstOffset: c.FirstOffset, LastOffset: c.LastOffset, LastStableOffset: c.LastStableOffset})
+	}
+}
+
+// markerBatch parses a control batch. ok is false if it is invalid or does not end a transaction.
+func markerBatch(b record.Batch) (m producer.MarkerBatch, ok bool, err error) {
+	m.ProducerID, m.ProducerEpoch, m.Offset, m.Timestamp = b.ProducerID(), b.ProducerEpoch(), b.BaseOffset(), b.MaxTimestamp()
+	m.Commit, m.CoordinatorEpoch, ok, err = record.ParseEndTxnMarker(b)
+	return m, ok, err
+}
+
+func producerBatch(b record.Batch) producer.Batch {
+	return producer.Batch{ProducerID: b.ProducerID(), ProducerEpoch: b.ProducerEpoch(), BaseSequence: b.BaseSequence(),
+		BaseOffset: b.BaseOffset(), LastOffset: b.LastOffset(), MaxTimestamp: b.MaxTimestamp(), Transactional: b.IsTransactional()}
+}
+
+func headerBatch(h *record.Header) producer.Batch {
+	return producer.Batch{ProducerID: h.ProducerID, ProducerEpoch: h.ProducerEpoch, BaseSequence: h.BaseSequence,
+		BaseOffset: h.BaseOffset, LastOffset: h.LastOffset(), MaxTimestamp: h.MaxTimestamp, Transactional: h.IsTransactional()}
+}
+
+// wholeBatches yields the headers of the complete batches at the beginning of recs. It verifies no checksum.
+func wholeBatches(recs []byte) iter.Seq[record.Header] {
+	return func(yield func(record.Header) bool) {
+		for rest := recs; len(rest) >= record.HeaderSize; {
+			h, err := record.ParseHeader(rest)
+			if err != nil || h.Size() > int64(len(rest)) || !yield(h) {
+				return
+			}
+			rest = rest[h.Size():]
+		}
+	}
+}
+
+// beginsBelow reports whether recs begins with the header of a batch below an offset.
+func beginsBelow(recs []byte, offset int64) bool {
+	return len(recs) >= record.HeaderSize && record.Batch(recs).BaseOffset() < offset
+}

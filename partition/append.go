@@ -201,7 +201,7 @@ func (p *Partition) publishEndLocked(end int64, committed bool, known int) {
 			p.setWatermarkLocked(b, end)
 		}
 	})
-	points{p}.appendedLocked()
+	p.points.appendedLocked()
 }
 
 // BecomeLeader begins a leader epoch at the end of the log. It is durable when its first records are (partition.P7).

@@ -37,11 +37,11 @@ func (p *Partition) beginCloseLocked() {
 	}
 	p.upkeep.remove(p.upkeep.takeAllLocked())
 	if p.log.isDirtyLocked() {
-		points{p}.takeLocked()
+		p.points.takeLocked()
 		if err := p.writeLastLocked(); err != nil {
 			c.err = fmt.Errorf("close %s: %w", p.log.name(), err)
 		} else {
-			c.point = points{p}.stageForCloseLocked()
+			c.point = p.points.stageForCloseLocked(&p.epochs)
 		}
 	} else if p.log.Active().Size() == 0 {
 		seglog.CreateLastIndex(p.log.fs(), p.log.dir())
@@ -84,9 +84,7 @@ func (p *Partition) Close() error {
 			return fmt.Errorf("close %s: %w", p.log.name(), err)
 		}
 	}
-	if pt := p.mu.closing.point; pt != nil {
-		_ = p.pointFile.publish(pt) // Its file is not synced. If that is torn or missing, a recovery only reads more.
-	}
+	p.points.publishForClose(p.mu.closing.point)
 	if p.journal.id != 0 {
 		_ = p.removeJournalID(p.journal.id) // otherwise the next Open does it
 	}

@@ -105,7 +105,7 @@ func (p *Partition) commit(by removal.Authority, describe func(*change) error) e
 			return err
 		}
 	}
-	if err := (points{p}).discardFor(c); err != nil {
+	if err := w.discardPoints(); err != nil {
 		return p.log.ioFailed(err)
 	}
 	p.erasure.lowerFor(c, p.Offsets())
@@ -339,4 +339,22 @@ func (p committer) lowerStart() error {
 	p.log.noteEdit()
 	p.asOwner.HolesChanged(nil)
 	return nil
+}
+
+// discardFor is discardLocked for a commit, which holds Partition.mu only for a truncation or a restart.
+func (p committer) discardPoints() error {
+	c := p.change
+	switch {
+	case !c.rewrites(p.Offsets()):
+		return nil
+	case c.truncateTo != nil:
+		return p.points.discardLocked(above(*c.truncateTo))
+	case c.restart != nil:
+		return p.points.discardLocked(everywhere)
+	case c.swap != nil: // Appends do not wait for this. The recent points of retired segments are never used.
+		return p.points.discardSaved(inSegmentsUpTo(c.swap.old[len(c.swap.old)-1].Base()))
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.points.discardLocked(everywhere)
 }

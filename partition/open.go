@@ -26,11 +26,12 @@ func Open(ctx context.Context, o Options) (*Partition, error) {
 	}
 	p := &Partition{
 
-		pointDue: o.PointDue, setAside: o.SetAside,
+		setAside: o.SetAside,
 	}
 	p.asOwner = segmentOwner{&p.holes, &p.checks, &p.upkeep, o.Damaged}
 	p.log.init(&o, &p.asOwner)
-	p.manifest.log, p.snapshots.log, p.pointFile.log = &p.log, &p.log, &p.log
+	p.manifest.log, p.snapshots.log = &p.log, &p.log
+	p.points.init(&p.log, &p.holes, &p.producers, o.PointDue)
 	p.holes.init(&p.log)
 	p.history.init(&p.log, &p.holes, &p.snapshots)
 	p.producers.init(&p.log, &p.holes, &p.history, &p.snapshots, &o)
@@ -74,8 +75,10 @@ func (p opener) open(ctx context.Context, o *Options) (err error) {
 	if err := p.expect(m, o, start); err != nil {
 		return err
 	}
-	if err := (points{p.Partition}).openLocked(); err != nil {
-		return err
+	if known := p.checks.opening; known.hasPoint {
+		if known.point, err = p.points.open(!known.afterKafka && len(p.holes.expectedLost()) == 0); err != nil {
+			return err
+		}
 	}
 	// A clean stop leaves no provisional segment, so one proves that the stop was unclean.
 	o.CleanShutdown = o.CleanShutdown && !p.log.Active().Provisional()
@@ -104,7 +107,7 @@ func (p opener) open(ctx context.Context, o *Options) (err error) {
 		return err
 	}
 	if end < start { // the log start was moved by DeleteRecords beyond what survived
-		if err := errors.Join(points{p.Partition}.discardLocked(everywhere), p.manifest.remove()); err != nil {
+		if err := errors.Join(p.points.discardLocked(everywhere), p.manifest.remove()); err != nil {
 			return err
 		}
 		paths, err := p.log.StartAt(start)
@@ -242,15 +245,15 @@ func (p opener) finishOpen(o *Options, start, end, scannedFrom, doubtFrom int64)
 	if err := p.epochs.doubtStartsAfterHoles(max(start, p.manifest.end)); err != nil {
 		return err
 	}
-	if err := errors.Join(p.snapshots.dropAbove(end), p.pointFile.discard(above(end))); err != nil {
+	if err := errors.Join(p.snapshots.dropAbove(end), p.points.discardSaved(above(end))); err != nil {
 		return err
 	}
 	// Even an empty log has producers, because the last batches may be retried. A replay from the recovery's own snapshot would only
 	// read the log a second time.
-	pt := points{p.Partition}.forRecovery()
+	pt := p.usablePoint()
 	otherStart := len(p.snapshots.between(0, scannedFrom)) != len(p.snapshots.between(0, hw)) || (pt != nil && pt.End > hw)
 	if scannedFrom == model.NoOffset || p.holes.any() || otherStart {
-		if err := p.producers.reload((points{p.Partition}), hw, end); err != nil {
+		if err := p.producers.reload(&p.points, hw, end); err != nil {
 			return err
 		}
 	}

@@ -18,17 +18,15 @@ type Partition struct {
 	log       localLog
 	holes     holeTracker
 	epochs    leaderEpochs
+	points    points
 	producers producerState
 	history   producerHistory
 	upkeep    upkeep
 	asOwner   segmentOwner
-	// expiration, needsUpkeep, pointDue, newIDs, damaged and setAside are those of Options.
-	pointDue func()
-	setAside func(from, to int64, batches io.Reader, size int64) error
+	setAside  func(from, to int64, batches io.Reader, size int64) error
 
 	manifest  manifestFiles
 	snapshots snapshotFiles
-	pointFile pointFile
 
 	recovery atomic.Int64 // recovery point: synced below
 	journal  journalState
@@ -46,9 +44,7 @@ type Partition struct {
 	// can run then anyway.
 	mu struct {
 		sync.Mutex
-		samples samples
-		// recentPoints has up to three points above the durable one, in order.
-		recentPoints []*point
+		samples      samples
 		closed       bool
 		hasKeptBytes bool // there may be files of bad bytes
 		// jitter is the active segment's share of segment.jitter.ms, in [0, 1). A share stays valid when the settings change.

@@ -8,6 +8,26 @@ import (
 	"github.com/kbroker/kbroker/partition/segment"
 )
 
+// points owns the shortcuts into the active segment. A point is a position there, with all that a scan knows when it gets that far: the
+// producers, the epochs and the index entries. Say that the segment has 500 MB, ends at offset 9000, and has a point at 8900. A truncation to
+// 8990 then replays 90 offsets, and a recovery scans 100.
+//
+// The recent points are in memory, where they serve truncations. A pointAdvance makes one of them the durable point, which also serves
+// recovery. Unlike the recovery point, it never decides which records exist or count as synced, so losing it costs only time.
+//
+// A point must give what a scan of its whole segment would (partition.P15). So it is durably discarded before the batches below it change,
+// or what is derived from them. After a truncation to 8800, it would bring back producers whose batches are gone.
+type points struct {
+	log       *localLog
+	holes     *holeTracker
+	producers *producerState
+	// onDue is Options.PointDue.
+	onDue func()
+	// recent has up to three points above the durable one, in order. It needs mu.
+	recent []*point
+	file   pointFile
+}
+
 // These sizes are in bytes.
 const (
 	// pointSpacing is the distance between the points that appends take. A truncation replays up to about that much.
@@ -23,9 +43,50 @@ const (
 // spacingPerState keeps the work of taking points to about a hundredth of that of the appends, however many producers there are.
 const spacingPerState = 16
 
-// points is a log as the owner of its points. The recent ones are in memory, where they serve truncations. A pointAdvance makes one
-// of them the durable point, which also serves recovery.
-type points struct{ p *Partition }
+func (ps *points) init(log *localLog, holes *holeTracker, producers *producerState, onDue func()) {
+	ps.log, ps.holes, ps.producers, ps.onDue, ps.file.log = log, holes, producers, onDue, log
+}
+
+// open returns the point in the file if it fits the log. Otherwise, or unless it may be used, it removes the file and returns nil.
+func (ps *points) open(mayUse bool) (*point, error) {
+	if pt := readPoint(ps.log.fs(), ps.log.dir()); pt != nil && mayUse {
+		pt.in = ps.log.From(pt.Base)[0]
+		if !pt.in.Provisional() && pt.Fits(pt.in) {
+			ps.file.saved.Store(new(pt.place()))
+			return pt, nil
+		}
+	}
+	ps.file.saved.Store(&place{})
+	return nil, ps.discardLocked(everywhere)
+}
+
+func (ps *points) isSaved() bool { return ps.file.saved.Load() != nil }
+
+// appendedLocked follows each append.
+func (ps *points) appendedLocked() {
+	if ps.backlog() == 0 {
+		return
+	}
+	ps.notify()
+	if ps.sinceNewestLocked() >= max(pointSpacing, spacingPerState*ps.stateBytesLocked()) {
+		ps.takeLocked()
+	}
+}
+
+func (ps *points) notify() {
+	if ps.onDue != nil {
+		ps.onDue()
+	}
+}
+
+// backlog returns the bytes of the active segment above the durable point, or 0 if they are too few to matter.
+func (ps *points) backlog() int64 {
+	n := ps.log.bounds().uncovered(ps.file.saved.Load())
+	if n < min(minPointGain, minPointEntries*int64(ps.log.config().IndexIntervalBytes)) {
+		return 0
+	}
+	return max(0, n)
+}
 
 // uncovered returns the bytes of the active segment that lie after a place, which may be nil.
 func (b *bounds) uncovered(by *place) int64 {
@@ -35,53 +96,26 @@ func (b *bounds) uncovered(by *place) int64 {
 	return b.endPos
 }
 
-// backlog returns the bytes of the active segment above the durable point, or 0 if they are too few to matter.
-func (ps points) backlog() int64 {
-	n := ps.p.log.bounds().uncovered(ps.p.pointFile.saved.Load())
-	if n < min(minPointGain, minPointEntries*int64(ps.p.Config().IndexIntervalBytes)) {
-		return 0
-	}
-	return max(0, n)
-}
-
-func (ps points) stateBytesLocked() int64 { return producerBytes * int64(ps.p.producers.count()) }
-
-// dueLocked reports whether the durable point should advance. What is derived from a damaged log may be wrong (partition.P9).
-func (ps points) dueLocked() bool {
-	return ps.backlog() > ps.stateBytesLocked() && !ps.p.log.isOffline() && !ps.p.holes.any()
-}
-
 // sinceNewestLocked returns the bytes of the active segment that no point covers.
-func (ps points) sinceNewestLocked() int64 {
-	b, recent := ps.p.log.bounds(), ps.p.mu.recentPoints
-	if len(recent) == 0 {
-		return b.uncovered(ps.p.pointFile.saved.Load())
+func (ps *points) sinceNewestLocked() int64 {
+	if len(ps.recent) == 0 {
+		return ps.log.bounds().uncovered(ps.file.saved.Load())
 	}
-	newest := recent[len(recent)-1].place()
-	return b.uncovered(&newest)
+	newest := ps.recent[len(ps.recent)-1].place()
+	return ps.log.bounds().uncovered(&newest)
 }
 
-// appendedLocked follows each append.
-func (ps points) appendedLocked() {
-	if ps.backlog() == 0 {
-		return
-	}
-	ps.wakeOwner()
-	if ps.sinceNewestLocked() >= max(pointSpacing, spacingPerState*ps.stateBytesLocked()) {
-		ps.takeLocked()
-	}
-}
+func (ps *points) stateBytesLocked() int64 { return producerBytes * int64(ps.producers.count()) }
 
-func (ps points) wakeOwner() {
-	if ps.p.pointDue != nil {
-		ps.p.pointDue()
-	}
+// dueLocked reports whether a new point would save more than it costs. A damaged log gets none, because its producers may be wrong.
+func (ps *points) dueLocked() bool {
+	return ps.backlog() > ps.stateBytesLocked() && !ps.log.isOffline() && !ps.holes.any()
 }
 
 // takeLocked adds a point at the log end if one is due. Two earlier ones stay: the newest that is committed, and the next, which a
 // lagging high watermark reaches first.
-func (ps points) takeLocked() {
-	p, s := ps.p, ps.p.log.Active()
+func (ps *points) takeLocked() {
+	s := ps.log.Active()
 	if !ps.dueLocked() || ps.sinceNewestLocked() == 0 {
 		return
 	}
@@ -92,70 +126,57 @@ func (ps points) takeLocked() {
 	if err != nil {
 		return
 	}
-	p.log.markDirtyLocked() // Close must seal it again.
+	ps.log.markDirtyLocked() // Close must seal it again.
 	if s.IndexSuspect() {
 		return
 	}
-	pt := &point{Version: pointVersion, Prefix: s.Prefix(p.LogEndOffset()), in: s, frozen: p.producers.freeze()}
-	recent, committed := p.mu.recentPoints, ps.countUpToLocked(p.HighWatermark())
-	recent = slices.Delete(recent, min(committed+1, len(recent)), len(recent))
-	p.mu.recentPoints = append(slices.Delete(recent, 0, max(0, committed-1)), pt)
+	pt := &point{Version: pointVersion, Prefix: s.Prefix(ps.log.end()), in: s, frozen: ps.producers.freeze()}
+	committed := ps.countUpToLocked(ps.log.highWatermark())
+	recent := slices.Delete(ps.recent, min(committed+1, len(ps.recent)), len(ps.recent))
+	ps.recent = append(slices.Delete(recent, 0, max(0, committed-1)), pt)
 }
 
 // countUpToLocked returns how many recent points lie at or below an offset.
-func (ps points) countUpToLocked(offset int64) (n int) {
-	for n < len(ps.p.mu.recentPoints) && ps.p.mu.recentPoints[n].End <= offset {
+func (ps *points) countUpToLocked(offset int64) (n int) {
+	for n < len(ps.recent) && ps.recent[n].End <= offset {
 		n++
 	}
 	return n
 }
 
 // recentLocked returns the newest recent point at or below an offset, or nil.
-func (ps points) recentLocked(offset int64) *point {
-	if n := ps.countUpToLocked(offset); n > 0 && !ps.p.mu.recentPoints[n-1].in.Retired() {
-		return ps.p.mu.recentPoints[n-1]
+func (ps *points) recentLocked(offset int64) *point {
+	if n := ps.countUpToLocked(offset); n > 0 && !ps.recent[n-1].in.Retired() {
+		return ps.recent[n-1]
 	}
 	return nil
 }
 
 // loadLocked loads the producers of the newest point that lies above one offset and not above another, and returns where that is.
-func (ps points) loadLocked(into *producer.State, above, limit int64) (at int64, ok bool) {
-	p, pt := ps.p, ps.recentLocked(limit)
-	if saved := p.pointFile.saved.Load(); pt == nil && saved != nil && above < saved.end && saved.end <= limit {
-		if pt = readPoint(p.log.fs(), p.log.dir()); pt != nil && pt.place() != *saved {
+func (ps *points) loadLocked(into *producer.State, above, limit int64) (at int64, ok bool) {
+	pt := ps.recentLocked(limit)
+	if saved := ps.file.saved.Load(); pt == nil && saved != nil && above < saved.end && saved.end <= limit {
+		pt = readPoint(ps.log.fs(), ps.log.dir())
+		if pt != nil && pt.place() != *saved {
 			return 0, false
 		}
 	}
-	if pt == nil || pt.End <= above || p.holes.any() {
+	if pt == nil || pt.End <= above || ps.holes.any() {
 		return 0, false
 	}
 	return pt.End, pt.loadProducers(into) == nil
 }
 
-func (ps points) forgetLocked(which func(place) bool) {
-	ps.p.mu.recentPoints = slices.DeleteFunc(ps.p.mu.recentPoints, func(pt *point) bool { return which(pt.place()) })
-}
-
-// discardLocked must precede every change that makes some points wrong (partition.P15).
-func (ps points) discardLocked(wrong func(place) bool) error {
+// discardLocked must precede every change that makes some points wrong.
+func (ps *points) discardLocked(wrong func(place) bool) error {
 	ps.forgetLocked(wrong)
-	defer ps.wakeOwner() // An idle log needs a new point too.
-	return ps.p.pointFile.discard(wrong)
+	defer ps.notify() // An idle log needs a new point too.
+	return ps.file.discard(wrong)
 }
 
-// discardFor is discardLocked for a commit, which holds Partition.mu only for a truncation or a restart.
-func (ps points) discardFor(c *change) error {
-	switch {
-	case !c.rewrites(ps.p.Offsets()):
-		return nil
-	case c.truncateTo != nil:
-		return ps.discardLocked(above(*c.truncateTo))
-	case c.restart != nil:
-		return ps.discardLocked(everywhere)
-	case c.swap != nil: // Appends do not wait for this. The recent points of retired segments are never used.
-		return ps.p.pointFile.discard(func(at place) bool { return at.base <= c.swap.old[len(c.swap.old)-1].Base() })
-	}
-	ps.p.mu.Lock()
-	defer ps.p.mu.Unlock()
-	return ps.discardLocked(everywhere)
+// discardSaved is discardLocked for the durable point alone. Appends do not wait for it.
+func (ps *points) discardSaved(wrong func(place) bool) error { return ps.file.discard(wrong) }
+
+func (ps *points) forgetLocked(which func(place) bool) {
+	ps.recent = slices.DeleteFunc(ps.recent, func(pt *point) bool { return which(pt.place()) })
 }

@@ -255,7 +255,7 @@ func TestManyProducersMakePointsRarer(t *testing.T) {
 	for range 20 {
 		b.produce(strings.Repeat("v", pointSpacing/10))
 	}
-	require.Empty(t, b.part.mu.recentPoints)
+	require.Empty(t, b.part.points.recent)
 	require.NoError(t, b.advance())
 	_, resumed := b.recoverAndCompare(b.mem.KillClone())
 	require.True(t, resumed)

@@ -174,7 +174,7 @@ func (ps *producerState) restore(pt *point) error  { return pt.loadProducers(&ps
 // has forgotten that transaction, so the last stable offset would pass 90 although the marker may still be truncated.
 //
 // The replay includes deleted records that are still in a segment. Otherwise a transaction that ended among them would stay open for ever.
-func (ps *producerState) reload(points points, limit, end int64) error {
+func (ps *producerState) reload(points *points, limit, end int64) error {
 	from, err := ps.loadNewest(points, limit)
 	if err != nil {
 		return err
@@ -194,7 +194,7 @@ func (ps *producerState) reload(points points, limit, end int64) error {
 
 // loadNewest returns the offset from which reload has to replay. It skips the snapshots below the first segment, because the markers
 // of their open transactions may have been deleted since.
-func (ps *producerState) loadNewest(points points, limit int64) (int64, error) {
+func (ps *producerState) loadNewest(points *points, limit int64) (int64, error) {
 	ps.state.Reset()
 	first := ps.log.firstBase()
 	for _, at := range slices.Backward(ps.snapshots.between(first, limit)) {

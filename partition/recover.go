@@ -47,7 +47,7 @@ func (p opener) findEnd(m *manifest) (int64, error) {
 	}
 	expected := m == nil || end == m.End || s.Size() == 0 && end > m.End // mutant: skip-recovery
 	if errors.Is(err, segment.ErrIndex) || errors.Is(err, record.ErrCorrupt) || err == nil && !expected {
-		if err := (points{p.Partition}).discardLocked(everywhere); err != nil {
+		if err := p.points.discardLocked(everywhere); err != nil {
 			return 0, err
 		}
 		return p.recover(context.Background(), p.log.bounds().LogStart)
@@ -58,7 +58,7 @@ func (p opener) findEnd(m *manifest) (int64, error) {
 // unsynced returns the segments that a recovery has to scan.
 func (p opener) unsynced(start int64) []*segment.Segment {
 	// The checkpoint of the recovery point may be older than a roll that the manifest knows of.
-	if pt := (points{p.Partition}).forRecovery(); pt != nil && pt.Base <= p.checks.opening.synced {
+	if pt := p.usablePoint(); pt != nil && pt.Base <= p.checks.opening.synced {
 		start = max(start, pt.Base)
 	}
 	return p.log.Unsynced(max(p.RecoveryPoint(), start))
@@ -113,9 +113,9 @@ func (p opener) recover(ctx context.Context, start int64) (end int64, err error)
 // recoverSegment scans the first of some segments, from the durable point if that lies in it. hasProducers is set if those in memory
 // are the ones at its base.
 func (p opener) recoverSegment(segs []*segment.Segment, hasProducers bool, buf []byte) (end int64, torn bool, err error) {
-	s, ps := segs[0], points{p.Partition}
-	if pt := ps.forRecovery(); pt != nil && pt.in == s {
-		checker, err := ps.resumeLocked(pt)
+	s := segs[0]
+	if pt := p.usablePoint(); pt != nil && pt.in == s {
+		checker, err := p.resume(pt)
 		if err == nil {
 			end, torn, err = p.scan(segs, checker, buf)
 		}
@@ -123,14 +123,14 @@ func (p opener) recoverSegment(segs []*segment.Segment, hasProducers bool, buf [
 			p.checks.opening.scannedFrom = pt.End
 			return end, torn, err
 		}
-		if err := ps.discardLocked(everywhere); err != nil {
+		if err := p.points.discardLocked(everywhere); err != nil {
 			return 0, false, err
 		}
 		hasProducers, p.checks.opening.scannedFrom = false, s.Base()
 	}
 	// The producer state at the base of a segment determines which transactions its markers abort (partition.P9).
 	if !hasProducers {
-		if err := p.producers.reload((points{p.Partition}), s.Base(), s.Base()); err != nil {
+		if err := p.producers.reload(&p.points, s.Base(), s.Base()); err != nil {
 			return 0, false, err
 		}
 	}
@@ -195,7 +195,7 @@ func (p opener) scan(segs []*segment.Segment, checker *segment.Checker, buf []by
 		x.End, x.Size = segs[1].Base(), s.Size()
 	}
 	interval, resumed, reported := p.Config().IndexIntervalBytes, checker.Pos() > 0, checker.Pos()
-	later := bytesToScan(segs[1:], points{p.Partition}.forRecovery())
+	later := bytesToScan(segs[1:], p.usablePoint())
 	report := func(pos int64) {
 		if o.progress != nil {
 			o.progress(pos-reported, s.Size()-pos+later)
@@ -337,4 +337,36 @@ func (p opener) findLost() error {
 		}
 	}
 	return nil
+}
+
+// errPointUnfit means that a segment must be scanned from its start after all.
+var errPointUnfit = errors.New("the durable point does not fit the segment")
+
+// bytesToScan returns how much a recovery reads of some segments, if the point holds. pt may be nil.
+func bytesToScan(segs []*segment.Segment, pt *point) (n int64) {
+	for _, s := range segs {
+		n += s.Size()
+		if pt != nil && pt.in == s {
+			n -= pt.Size
+		}
+	}
+	return n
+}
+
+func (p opener) usablePoint() *point {
+	if !p.points.isSaved() {
+		return nil
+	}
+	return p.checks.opening.point
+}
+
+func (p opener) resume(pt *point) (*segment.Checker, error) {
+	checker, ok := pt.Resume(pt.in)
+	if !ok || p.producers.restore(pt) != nil { // mutant: point-without-producers
+		return nil, errPointUnfit
+	}
+	for _, e := range pt.Epochs {
+		p.epochs.beginIfNewer(e.Epoch, e.Start)
+	}
+	return checker, nil
 }

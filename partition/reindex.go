@@ -60,7 +60,7 @@ func (r *reindexing) installLocked() error {
 	if err := r.advance(); err != nil {
 		return err
 	}
-	if err := (points{p}).discardLocked(func(at place) bool { return at.base <= r.s.Base() }); err != nil {
+	if err := p.points.discardLocked(inSegmentsUpTo(r.s.Base())); err != nil {
 		return err
 	}
 	r.s.SetIndexes(r.indexes)

@@ -50,7 +50,7 @@ func (p *Partition) ReloadProducers() error {
 	}
 	p.log.markDirtyLocked()
 	end := p.LogEndOffset()
-	if err := errors.Join(points{p}.discardLocked(everywhere), p.snapshots.dropAbove(-1), p.producers.reload((points{p}), -1, end)); err != nil {
+	if err := errors.Join(p.points.discardLocked(everywhere), p.snapshots.dropAbove(-1), p.producers.reload(&p.points, -1, end)); err != nil {
 		return p.log.fail(err)
 	}
 	p.log.publishLocked(func(b *bounds) { b.LastStable = p.producers.lastStable(b) })

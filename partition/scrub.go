@@ -161,7 +161,7 @@ func (w *scrubPass) finish() (rebuilt int, err error) {
 		p.holes.setGapsBelow(min(w.lastGap, p.GapsBelow()))
 	}
 	if _, some := w.epochs.First(); w.epochsDiffer && some {
-		if err := (points{p}).discardLocked(everywhere); err != nil {
+		if err := p.points.discardLocked(everywhere); err != nil {
 			return 0, p.log.ioFailed(err)
 		}
 		p.epochs.adoptScrubbed(w.epochs, w.next)

@@ -51,7 +51,7 @@ func (p committer) truncateLocked(to int64) error {
 	if err := p.epochs.cutDurablyFrom(to); err != nil {
 		return p.log.fail(err)
 	}
-	if err = p.producers.reload((points{p.Partition}), min(to, p.HighWatermark()), to); err == nil {
+	if err = p.producers.reload(&p.points, min(to, p.HighWatermark()), to); err == nil {
 		err = p.producers.correctForCompaction(p.HighWatermark(), to)
 	}
 	if err == nil {
@@ -82,7 +82,7 @@ func (p *Partition) mayBeCompactedBeyond(offset, cleanUpTo int64) bool {
 	}
 	producers := &producer.State{}
 	p.mu.Lock()
-	from, hasPoint := points{p}.loadLocked(producers, p.log.From(offset)[0].Base(), offset)
+	from, hasPoint := p.points.loadLocked(producers, p.log.From(offset)[0].Base(), offset)
 	p.mu.Unlock()
 	var err error
 	if hasPoint {

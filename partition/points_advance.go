@@ -2,6 +2,7 @@ package partition
 
 import (
 	"errors"
+	"sync"
 
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/partition/epoch"
@@ -16,7 +17,9 @@ import (
 // It holds no lock between the steps. After an error only End may follow, and the old point stays. Only a failed sync of the log's own
 // files takes the log offline.
 type pointAdvance struct {
-	p      *Partition
+	points *points
+	// mu is that of the Partition.
+	mu     sync.Locker
 	to     *point
 	epochs []epoch.Entry
 }
@@ -24,7 +27,7 @@ type pointAdvance struct {
 // PointBacklog returns the bytes of the active segment that a recovery would have to read, or 0 if the durable point should stay
 // where it is. It takes no lock for an idle log.
 func (d durability) PointBacklog() int64 {
-	ps := points(d)
+	ps := &d.p.points
 	if ps.backlog() == 0 {
 		return 0
 	}
@@ -41,7 +44,7 @@ func (d durability) PointBacklog() int64 {
 func (d durability) TakePoint() (rollSynced bool) {
 	d.p.mu.Lock()
 	defer d.p.mu.Unlock()
-	points(d).takeLocked()
+	d.p.points.takeLocked()
 	s := d.p.log.Active()
 	return !s.Provisional() && d.p.RecoveryPoint() >= s.Base()
 }
@@ -55,24 +58,26 @@ func (d durability) BeginAdvance() (*pointAdvance, error) {
 	if p.log.isOffline() || p.log.Active().Provisional() {
 		return nil, seglog.ErrChanged
 	}
-	return points(d).beginAdvanceLocked()
+	return p.points.beginAdvanceLocked(&p.epochs, &p.mu)
 }
 
-func (ps points) beginAdvanceLocked() (*pointAdvance, error) {
-	p, s := ps.p, ps.p.log.Active()
+// beginAdvanceLocked takes no point above the high watermark. An ordinary truncation then ends above it, and no marker below it still
+// holds back the last stable offset.
+func (ps *points) beginAdvanceLocked(all *leaderEpochs, mu sync.Locker) (*pointAdvance, error) {
+	s := ps.log.Active()
 	if err := s.WriteIndexes(); err != nil {
 		return nil, err
 	}
-	pt := ps.recentLocked(p.HighWatermark())
+	pt := ps.recentLocked(ps.log.highWatermark())
 	if pt == nil || pt.in != s || s.IndexSuspect() || !ps.dueLocked() {
 		return nil, seglog.ErrChanged
 	}
-	epochs := p.epochs.below(pt.End)
+	epochs := all.below(pt.End)
 	for len(epochs) > 1 && epochs[1].Start <= pt.Base {
 		epochs = epochs[1:]
 	}
-	p.pointFile.next.Store(pt)
-	return &pointAdvance{p, pt, epochs}, nil
+	ps.file.next.Store(pt)
+	return &pointAdvance{ps, mu, pt, epochs}, nil
 }
 
 // WriteOut writes the point under a temporary name, and hands the disk what the kernel has not yet written of the segment. more is
@@ -93,27 +98,27 @@ func (a *pointAdvance) stage() (err error) {
 	if complete.Prefix, err = a.to.Identify(a.to.in); err != nil {
 		return err
 	}
-	return a.p.pointFile.stage(a.to, complete.writeTo)
+	return a.points.file.stage(a.to, complete.writeTo)
 }
 
-// Sync makes the files of this log durable.
+// Sync makes the batches and index entries below the point durable, before it gets its name. A recovery would otherwise skip torn bytes.
 func (a *pointAdvance) Sync() error {
-	staged := vfs.TempName(a.p.pointFile.path())
-	if err := a.p.log.prepareSync(staged); err != nil { // No record depends on that file.
+	staged := vfs.TempName(a.points.file.path())
+	if err := a.points.log.prepareSync(staged); err != nil { // No record depends on that file.
 		return err
 	}
 	if err := a.to.in.SyncPrefix(); err != nil { // mutant: unsynced-point
 		return a.failed(err)
 	}
-	return vfs.SyncFile(a.p.log.fs(), staged)
+	return vfs.SyncFile(a.points.log.fs(), staged)
 }
 
 // failed takes the log offline after a failed write of its files, because the system reports that only once.
 func (a *pointAdvance) failed(err error) error {
 	switch {
 	case errors.Is(err, segment.ErrSync):
-		return a.p.log.fail(err)
-	case err != nil && (a.to.in.Retired() || a.p.pointFile.next.Load() != a.to):
+		return a.points.log.fail(err)
+	case err != nil && (a.to.in.Retired() || a.points.file.next.Load() != a.to):
 		return seglog.ErrChanged
 	}
 	return err
@@ -121,26 +126,25 @@ func (a *pointAdvance) failed(err error) error {
 
 // Publish makes the point the one that a recovery finds. It acknowledges nothing, and the recovery point stays where it is.
 func (a *pointAdvance) Publish() error {
-	p := a.p
-	if p.log.isOffline() { // Another sync may have been told of a failure instead of this one.
+	if a.points.log.isOffline() { // Another sync may have been told of a failure instead of this one.
 		return seglog.ErrChanged
 	}
-	if err := p.pointFile.publish(a.to); err != nil {
+	if err := a.points.file.publish(a.to); err != nil {
 		return err
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	points{p}.forgetLocked(func(at place) bool { return at.end <= a.to.End })
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.points.forgetLocked(func(at place) bool { return at.end <= a.to.End })
 	return nil
 }
 
 // End cleans up after an advance that has not been published.
-func (a *pointAdvance) End() { a.p.pointFile.abandon(a.to) }
+func (a *pointAdvance) End() { a.points.file.abandon(a.to) }
 
 // stageForCloseLocked prepares a point that the syncs of Close make durable, so that a crash soon after the next start is cheap too.
 // It returns nil if there is none. The segment has been sealed since takeLocked.
-func (ps points) stageForCloseLocked() *point {
-	a, err := ps.beginAdvanceLocked()
+func (ps *points) stageForCloseLocked(epochs *leaderEpochs) *point {
+	a, err := ps.beginAdvanceLocked(epochs, nil)
 	if err != nil {
 		return nil
 	}
@@ -149,4 +153,11 @@ func (ps points) stageForCloseLocked() *point {
 		return nil
 	}
 	return a.to
+}
+
+// publishForClose takes the result of stageForCloseLocked. Its file is not synced. If that is torn or missing, a recovery only reads more.
+func (ps *points) publishForClose(pt *point) {
+	if pt != nil {
+		_ = ps.file.publish(pt)
+	}
 }

@@ -8,6 +8,9 @@ import (
 	"hash/crc32"
 	"io"
 	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -74,6 +77,10 @@ func (pt *point) place() place { return place{pt.Base, pt.Size, pt.End} }
 
 func everywhere(place) bool { return true }
 
+func inSegmentsUpTo(base int64) func(place) bool {
+	return func(at place) bool { return at.base <= base }
+}
+
 func above(offset int64) func(place) bool {
 	return func(at place) bool { return at.end > offset }
 }
@@ -88,7 +95,7 @@ func readPoint(fsys vfs.FS, dir string) *point {
 	return pt
 }
 
-// pointFile keeps the durable point of a log (partition.P15). Its lock comes after those of the Partition, and appends do not take it.
+// pointFile keeps the durable point of a log. Its lock comes after those of the Partition, and appends do not take it.
 type pointFile struct {
 	log *localLog
 	// saved is nil if there is no file, even after a power failure.
@@ -153,4 +160,29 @@ func (f *pointFile) discard(wrong func(place) bool) error {
 		f.saved.Store(nil)
 	}
 	return err
+}
+
+// EstimateRecovery returns about how many bytes Open is going to scan of a log after an unclean stop. It changes nothing, and leaves
+// out the files that it cannot read.
+func EstimateRecovery(fsys vfs.FS, dir string, recoveryPoint int64) (bytes int64) {
+	names, _ := vfs.ReadNames(fsys, dir)
+	pt := readPoint(fsys, dir)
+	for _, name := range slices.Backward(names) {
+		plain, provisional := strings.CutSuffix(name, segment.SwapSuffix)
+		digits, isLog := strings.CutSuffix(plain, segment.LogSuffix)
+		base, err := strconv.ParseInt(digits, 10, 64)
+		if !isLog || err != nil {
+			continue
+		}
+		if info, err := fsys.Stat(filepath.Join(dir, name)); err == nil {
+			bytes += info.Size()
+		}
+		if pt != nil && pt.Base == base {
+			return max(0, bytes-pt.Size)
+		}
+		if base <= recoveryPoint && !provisional {
+			break
+		}
+	}
+	return bytes
 }

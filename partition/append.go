@@ -106,7 +106,7 @@ func (p *Partition) appendLocked(b record.Batch, leaderEpoch int32, o AppendOpti
 	if b.HasProducerID() {
 		p.producers.addBatch(&pb)
 	}
-	p.journal.noteBatch(b)
+	p.synced.noteBatch(b)
 	p.publishEndLocked(b.NextOffset(), o.OnlyReplica, known)
 	res.Committed = o.OnlyReplica
 	res.FirstOffset, res.LastOffset, res.LogStartOffset = base, b.LastOffset(), bounds.LogStart
@@ -145,7 +145,7 @@ func (p *Partition) AppendMarker(m model.Marker, leaderEpoch int32) (AppendResul
 	if !syncmarker.Is(m) { // That belongs to no producer.
 		p.producers.addMarker(&pm)
 	}
-	p.journal.noteBatch(b)
+	p.synced.noteBatch(b)
 	p.publishEndLocked(b.NextOffset(), false, known)
 	res.FirstOffset, res.LastOffset, res.LogStartOffset = b.BaseOffset(), b.LastOffset(), p.LogStartOffset()
 	return res, nil

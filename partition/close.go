@@ -85,9 +85,7 @@ func (p *Partition) Close() error {
 		}
 	}
 	p.points.publishForClose(p.mu.closing.point)
-	if p.journal.id != 0 {
-		_ = p.removeJournalID(p.journal.id) // otherwise the next Open does it
-	}
+	p.synced.removeIDAtClose()
 	unlisted := !p.manifest.tried.Load() && p.log.Size() > 0
 	if p.log.isDirtyLocked() && p.manifest.tried.Load() || unlisted || p.checks.manifestDue.Load() {
 		p.manifest.overwrite(p.describeLocked(p.RecoveryPoint()))
@@ -100,7 +98,7 @@ func (p *Partition) syncLastLocked() error {
 	if err := p.log.SyncProvisional(); err != nil {
 		return err
 	}
-	for _, s := range p.log.From(p.recovery.Load()) {
+	for _, s := range p.log.From(p.synced.recoveryPoint()) {
 		if err := s.SyncFiles(); err != nil {
 			return err
 		}
@@ -113,6 +111,6 @@ func (p *Partition) syncLastLocked() error {
 	if err := p.log.fs().SyncDir(p.log.dir()); err != nil { // only once: syncs dominate the shutdown of thousands of logs
 		return err
 	}
-	p.recovery.Store(p.LogEndOffset())
+	p.synced.raiseLocked(p.LogEndOffset())
 	return nil
 }

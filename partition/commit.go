@@ -101,7 +101,7 @@ func (p *Partition) commit(by removal.Authority, describe func(*change) error) e
 		return err
 	}
 	if c.rewrites(p.Offsets()) { // mutant: no-detach
-		if err := p.Durability().beforeRewrite(c); err != nil {
+		if err := w.voidJournal(); err != nil {
 			return err
 		}
 	}
@@ -241,8 +241,8 @@ func (p committer) swapSegments() error {
 	if err := p.manifest.weakenForSwap(p.weakerManifest(), func() { swapErr = p.log.Finish(p.swap.unsynced) }); err != nil {
 		return p.log.ioFailed(err)
 	}
-	p.journal.swapping.Store(!p.checks.manifestDue.Load())
-	defer p.journal.swapping.Store(false)
+	p.checks.swapping.Store(!p.checks.manifestDue.Load())
+	defer p.checks.swapping.Store(false)
 	p.checks.manifestDue.Store(true)
 	if swapErr == nil { // A failed sync of the new segments does not affect the log.
 		swapErr = p.installSegments()
@@ -294,7 +294,7 @@ func (p committer) segmentsLeft(paths []string, err error) error {
 		}
 		p.log.markDirtyLocked()
 		p.snapshots.prune(math.MaxInt)
-		p.recovery.Store(max(p.recovery.Load(), p.FirstSegmentBase()))
+		p.synced.raiseLocked(p.FirstSegmentBase())
 	}
 	return err
 }
@@ -357,4 +357,13 @@ func (p committer) discardPoints() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.points.discardLocked(everywhere)
+}
+
+func (p committer) voidJournal() error {
+	onlySealed := p.swap != nil && !slices.Contains(p.swap.old, p.log.Active())
+	if onlySealed && p.synced.Attached() && p.Config().FlushMessages != math.MaxInt64 {
+		p.ensureManifest()
+		return p.synced.renewID()
+	}
+	return p.synced.detach()
 }

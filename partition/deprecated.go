@@ -17,4 +17,4 @@ type Bound = Isolation
 // AbortEnd returns an offset up to which a sync covers all ABORT markers that were appended since Open.
 //
 // Deprecated: Use TransactionalEnd.
-func (d durability) AbortEnd() int64 { return d.TransactionalEnd() }
+func (s *syncState) AbortEnd() int64 { return s.TransactionalEnd() }

@@ -229,7 +229,7 @@ func (p *Partition) followLocked(r *run, c *chunk, cfg *config.Topic, res *Appen
 		if err != nil {
 			return p.log.fail(err)
 		}
-		p.journal.noteBatch(b)
+		p.synced.noteBatch(b)
 		rest = rest[len(b):]
 	}
 	p.publishEndLocked(r.end, false, known)

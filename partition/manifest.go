@@ -198,3 +198,12 @@ func (m *manifest) lostSegments(log *localLog) (lost []segment.Hole) {
 	}
 	return lost
 }
+
+func (p *Partition) ensureManifest() {
+	if !p.manifest.tried.Load() {
+		p.mu.Lock()
+		m := p.describeLocked(p.RecoveryPoint())
+		p.mu.Unlock()
+		p.manifest.overwrite(m)
+	}
+}

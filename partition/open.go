@@ -12,7 +12,6 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
-	"github.com/kbroker/kbroker/internal/storage/journal"
 	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/partition/segment"
 )
@@ -64,8 +63,8 @@ type opener struct{ *Partition }
 func (p opener) open(ctx context.Context, o *Options) (err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.mu.rollBase, p.mu.flushed = time.Now().UnixMilli(), time.Now()
-	p.recovery.Store(o.RecoveryPoint) // clamped once the log end is known
+	p.mu.rollBase = time.Now().UnixMilli()
+	p.synced.init(&p.log, o.RecoveryPoint)
 	p.mu.jitter = rand.Float32()
 	m, err := p.openFiles(o)
 	if err != nil {
@@ -151,10 +150,8 @@ func (p opener) openFiles(o *Options) (*manifest, error) {
 	p.holes.beginOpen()
 	p.snapshots.find(others)
 	p.adoptSamples(m)
-	for _, id := range journal.FindIDs(others) { // the owner has replayed their entries, and syncRecovered follows
-		if err := p.removeJournalID(id); err != nil {
-			return nil, err
-		}
+	if err := p.synced.removeIDsAtOpen(others); err != nil {
+		return nil, err
 	}
 	p.mu.hasKeptBytes = slices.ContainsFunc(others, func(name string) bool { return filepath.Ext(name) == keptSuffix })
 	summary, hasSummary, err := p.manifest.findSummary(others)
@@ -219,16 +216,7 @@ func (p opener) finishOpen(o *Options, start, end, scannedFrom, doubtFrom int64)
 	hw := min(max(o.HighWatermark, start), end)
 	active := p.log.Active()
 	p.log.resetBoundsLocked(&bounds{Offsets: Offsets{LogStart: o.LogStartOffset, HighWatermark: hw, LastStable: hw, LogEnd: end}, activeBase: active.Base(), endPos: active.Size()})
-	if o.CleanShutdown {
-		p.recovery.Store(end)
-	} else {
-		p.recovery.Store(min(max(p.RecoveryPoint(), p.FirstSegmentBase()), end))
-	}
-	if active.Provisional() { // recovery has not made the log durable, and a retry of any batch counts as a duplicate
-		p.journal.txnEnd.Store(end)
-	} else if !o.AfterKafka { // seglog.L6
-		p.journal.recovered.Store(end)
-	}
+	p.synced.openedLocked(o.CleanShutdown, o.AfterKafka)
 	p.epochs.fitToBounds()
 	if p.GapsBelow() == math.MaxInt64 { // Any other offset above the end shows that the copy of a compacted log is unfinished.
 		p.holes.setGapsBelow(end)

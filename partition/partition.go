@@ -28,8 +28,7 @@ type Partition struct {
 	manifest  manifestFiles
 	snapshots snapshotFiles
 
-	recovery atomic.Int64 // recovery point: synced below
-	journal  journalState
+	synced syncState
 	// deletedBelow is the result of DeletedBelow.
 	deletedBelow atomic.Int64
 
@@ -51,7 +50,6 @@ type Partition struct {
 		jitter float32
 		// rollBase is when the active segment was begun, in Unix ms, for rolling by time when its records carry none.
 		rollBase int64
-		flushed  time.Time
 		closing  *closing // nil before BeginClose
 	}
 }
@@ -87,7 +85,7 @@ func (p *Partition) LastStableOffset() int64 { return p.log.bounds().LastStable 
 func (p *Partition) LogEndOffset() int64 { return p.log.bounds().LogEnd }
 
 // RecoveryPoint is the end of what was synced.
-func (p *Partition) RecoveryPoint() int64 { return p.recovery.Load() }
+func (p *Partition) RecoveryPoint() int64 { return p.synced.recoveryPoint() }
 
 // FirstSegmentBase is the base offset of the first segment.
 func (p *Partition) FirstSegmentBase() int64 { return p.log.firstBase() }
@@ -156,7 +154,7 @@ func (p *Partition) Flush() error {
 
 // WriteBack does most of the work of the next Flush at the caller's pace; see segment.Segment.WriteBack. That Flush reports any failure.
 func (p *Partition) WriteBack(more func(n int) bool) {
-	segs := p.log.Unsynced(p.recovery.Load())
+	segs := p.log.Unsynced(p.synced.recoveryPoint())
 	for _, s := range segs[:max(0, len(segs)-1)] {
 		if err := s.WriteBack(more); errors.Is(err, segment.ErrSync) {
 			_ = p.log.fail(err)
@@ -170,11 +168,11 @@ func (p *Partition) flush() (done bool, err error) {
 	if err := p.Err(); err != nil {
 		return false, err
 	}
-	generation, point := p.log.Generation(), p.journal.point.Load()
+	generation, point := p.log.Generation(), p.synced.journalPosition()
 	b := p.log.bounds() // read before the sync, which need not cover later appends
-	from, end := p.recovery.Load(), b.LogEnd
+	from, end := p.synced.recoveryPoint(), b.LogEnd
 	if end <= from {
-		p.journal.advance(point, b)
+		p.synced.advanceJournaled(point, b)
 		return true, nil
 	}
 	p.draftManifest(end)
@@ -202,15 +200,8 @@ func (p *Partition) flush() (done bool, err error) {
 	if p.log.Generation() != generation {
 		return false, nil
 	}
-	p.flushedLocked(point, b)
+	p.synced.flushedLocked(point, b)
 	return true, nil
-}
-
-// flushedLocked records a flush that began at that synced end and those bounds.
-func (p *Partition) flushedLocked(point *syncedEnd, b *bounds) {
-	p.mu.flushed = time.Now()
-	p.recovery.Store(max(b.LogEnd, p.recovery.Load()))
-	p.journal.advance(point, b)
 }
 
 // Abandon takes a log that is being deleted out of use. Reads in progress finish; later calls get ErrDeleted. Once it has returned,
@@ -227,7 +218,7 @@ func (p *Partition) Abandon() {
 // checks is the state of the detection of damage. Segments use it in the middle of any read, so none of it needs the log's locks.
 type checks struct {
 	// indexesDue and manifestDue ask for work that a reader cannot do itself.
-	manifestDue atomic.Bool
+	manifestDue, swapping atomic.Bool
 	// rebuilding is held while indexes are rebuilt. Lock order: rebuilding, then changing.
 	rebuilding sync.Mutex
 	opening    *opening // nil once Open has returned

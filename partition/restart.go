@@ -97,8 +97,7 @@ func (p committer) restartLocked(start StartPoint) error {
 	p.epochs.endDoubt()
 	p.mu.rollBase = time.Now().UnixMilli()
 	p.holes.setGapsBelow(0)
-	p.recovery.Store(start.Offset)
-	p.journal.truncate(0)
+	p.synced.restartLocked(start.Offset)
 	b := &bounds{Offsets: Offsets{LogStart: start.LogStart, LogEnd: start.Offset}, activeBase: start.Offset}
 	p.setWatermarkLocked(b, start.Offset)
 	p.log.resetBoundsLocked(b)

@@ -32,8 +32,7 @@ func (p committer) truncateLocked(to int64) error {
 		b.HighWatermark, b.LastStable, b.LogEnd = min(b.HighWatermark, to), min(b.LastStable, to), to
 		b.endPos = -1
 	})
-	p.recovery.Store(min(p.recovery.Load(), to))
-	p.journal.truncate(to)
+	p.synced.cutLocked(to)
 	cut := p.log.From(max(0, to-1))[0]
 	delete(p.mu.samples, cut)
 	err := p.activateLocked(cut)

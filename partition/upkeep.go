@@ -17,8 +17,8 @@ func (p *Partition) Upkeep(now time.Time) (flushDue, more bool) {
 	p.mu.Lock()
 	if !p.mu.closed {
 		interval := p.Config().FlushInterval
-		unflushed := interval != math.MaxInt64 && p.Durability().End() < p.LogEndOffset()
-		flushDue = unflushed && now.Sub(p.lastSyncLocked()) >= interval
+		unflushed := interval != math.MaxInt64 && p.synced.End() < p.LogEndOffset()
+		flushDue = unflushed && now.Sub(p.synced.lastSyncLocked()) >= interval
 		expired, more = p.upkeep.takeExpiredLocked(now, unflushed)
 	}
 	p.mu.Unlock()

@@ -18,7 +18,7 @@ import (
 type volumeFlush struct {
 	p          *Partition
 	generation uint64
-	point      *syncedEnd
+	journaled  *journaledEnd
 	end        *bounds
 	// last is the segment that was active at the beginning. It is provisional after a roll.
 	last *segment.Segment
@@ -42,12 +42,13 @@ func (d durability) BeginVolumeFlush(v interface{ Holds(vfs.File) bool }, attach
 	// Each flush that may be running has a temporary name of its own.
 	f = &volumeFlush{p: p, epochPath: vfs.TempName(p.log.path(epochFile) + ".next")}
 	if attach {
-		if f.epochPath = vfs.TempName(p.log.path(epochFile) + ".attach"); !f.beginAttach() {
+		f.epochPath = vfs.TempName(p.log.path(epochFile) + ".attach")
+		if !f.beginAttach() {
 			return f, false
 		}
 	}
 	p.mu.Lock()
-	f.generation, f.point, f.end, f.last = p.log.Generation(), p.journal.point.Load(), p.log.bounds(), p.log.Active()
+	f.generation, f.journaled, f.end, f.last = p.log.Generation(), p.synced.journalPosition(), p.log.bounds(), p.log.Active()
 	from := p.RecoveryPoint()
 	unsynced := p.log.Unsynced(from)
 	f.epochs = p.epochs.unsavedText()
@@ -81,11 +82,12 @@ func (f *volumeFlush) beginAttach() bool {
 	}
 	f.p.changing.Lock()
 	defer f.p.changing.Unlock()
-	if f.p.Err() != nil || f.p.journal.id != 0 { // Another Attach has come first, or has failed halfway.
+	if f.p.Err() != nil || d.hasID() { // Another Attach has come first, or has failed halfway.
 		return d.Attached()
 	}
-	err := d.createID()
-	f.newID = f.p.journal.id
+	f.p.ensureManifest()
+	var err error
+	f.newID, err = d.createID()
 	return err == nil
 }
 
@@ -140,18 +142,17 @@ func (f *volumeFlush) recordSyncs() bool {
 	}
 	f.last.MarkDurable()
 	p.snapshots.markSynced(f.snapshots, f.snapshotRemovals)
-	if f.newID != 0 && f.newID == p.journal.id { // Otherwise a change has removed the ID file (partition.P14).
-		f.point = &syncedEnd{id: f.newID}
-		p.journal.point.Store(f.point)
+	if attached := p.synced.attachAs(f.newID); attached != nil {
+		f.journaled = attached
 	}
 	if f.epochsRenamed {
 		p.epochs.noteSaved(f.epochs)
 	}
 	if p.epochs.isUnsaved() {
-		p.journal.advance(f.point, f.end)
+		p.synced.advanceJournaled(f.journaled, f.end)
 		return false
 	}
-	p.flushedLocked(f.point, f.end)
+	p.synced.flushedLocked(f.journaled, f.end)
 	return true
 }
 

@@ -160,8 +160,8 @@ func (p *Partition) writeLocked(batches []byte, lastOffset, maxTime int64, cfg *
 	res.Rolled = res.Rolled || rolled
 	p.log.markDirtyLocked()
 	// An unused partition needs no manifest. If another change is running, the next append writes it.
-	if !p.manifest.tried.Load() && p.changing.TryLock() {
-		p.ensureManifestLocked()
+	if !p.manifest.exists() && p.changing.TryLock() {
+		p.manifest.ensureLocked()
 		p.changing.Unlock()
 	}
 	if cfg.FlushInterval != math.MaxInt64 {

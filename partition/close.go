@@ -86,10 +86,7 @@ func (p *Partition) Close() error {
 	}
 	p.points.publishForClose(p.mu.closing.point)
 	p.synced.removeIDAtClose()
-	unlisted := !p.manifest.tried.Load() && p.log.Size() > 0
-	if p.log.isDirtyLocked() && p.manifest.tried.Load() || unlisted || p.checks.manifestDue.Load() {
-		p.manifest.overwrite(p.describeLocked(p.RecoveryPoint()))
-	}
+	p.manifest.updateAtCloseLocked()
 	return nil
 }
 

@@ -95,7 +95,7 @@ func (p *Partition) commit(by removal.Authority, describe func(*change) error) e
 		p.mu.Lock() // appends and the high watermark wait
 		defer p.mu.Unlock()
 	}
-	defer func() { p.deletedBelow.Store(min(p.DeletedBelow(), p.LogStartOffset())) }() // the start may move back
+	defer func() { p.manifest.setDeletedBelow(min(p.DeletedBelow(), p.LogStartOffset())) }() // the start may move back
 	w := committer{p, c}
 	if err := w.authorize(by); err != nil {
 		return err
@@ -108,7 +108,9 @@ func (p *Partition) commit(by removal.Authority, describe func(*change) error) e
 	if err := w.discardPoints(); err != nil {
 		return p.log.ioFailed(err)
 	}
-	p.erasure.lowerFor(c, p.Offsets())
+	if from, ok := c.refillsFrom(p.Offsets()); ok {
+		p.erasure.lowerTo(from)
+	}
 	switch {
 	case c.truncateTo != nil:
 		return w.truncateLocked(*c.truncateTo)
@@ -176,7 +178,7 @@ func (p committer) changeSealed() error {
 		}
 	}
 	if to := p.logStart; to > p.LogStartOffset() {
-		p.deletedBelow.Store(to)
+		p.manifest.setDeletedBelow(to)
 		p.mu.Lock()
 		p.log.publishLocked(func(b *bounds) {
 			b.LogStart, b.LastStable, b.HighWatermark = to, max(to, b.LastStable), max(to, b.HighWatermark)
@@ -193,7 +195,7 @@ func (p committer) changeSealed() error {
 	if expired == 0 && !markMoved {
 		return nil
 	}
-	err := p.weakenManifest()
+	err := p.manifest.weakenForStarts(p.tiered)
 	if err == nil && expired > 0 { // after an error, those that are still there go the next time
 		err = p.segmentsLeft(p.log.DropFirst(expired))
 	}
@@ -206,28 +208,6 @@ func (p committer) changeSealed() error {
 	return nil
 }
 
-// weakenManifest durably takes back what the change would make wrong.
-func (p committer) weakenManifest() error { return p.manifest.weaken(p.weakerManifest()) }
-
-// weakerManifest returns a manifest that is right both before and after the change.
-func (p committer) weakerManifest() *manifest {
-	p.mu.Lock()
-	m := p.describeLocked(p.RecoveryPoint())
-	// Any other swap is going to be refused.
-	if s := p.swap; s != nil && s.generation == p.Generation() && !slices.ContainsFunc(s.old, (*segment.Segment).Retired) {
-		end, sealed := p.NextSegment(s.old[len(s.old)-1].Base())
-		if !sealed {
-			end = math.MaxInt64
-		}
-		m.listSwap(s, end, p.mu.samples)
-	}
-	p.mu.Unlock()
-	if !p.tiered {
-		m.Tier = ""
-	}
-	return m
-}
-
 // swapSegments orders its syncs so that they share the flushes of the disk; see docs/internals/syncs.md.
 func (p committer) swapSegments() error {
 	if err := p.saveEpochs(); err != nil { // compaction may remove the records that show where an epoch starts (partition.P7)
@@ -236,14 +216,11 @@ func (p committer) swapSegments() error {
 	if err := p.syncSnapshotAfterSwap(); err != nil {
 		return p.log.ioFailed(err)
 	}
-	p.holes.raiseGapsBelow(p.swap.gapsBelow)
 	var swapErr error
-	if err := p.manifest.weakenForSwap(p.weakerManifest(), func() { swapErr = p.log.Finish(p.swap.unsynced) }); err != nil {
+	if err := p.manifest.weakenForSwap(p.swap, p.tiered, func() { swapErr = p.log.Finish(p.swap.unsynced) }); err != nil {
 		return p.log.ioFailed(err)
 	}
-	p.checks.swapping.Store(!p.checks.manifestDue.Load())
-	defer p.checks.swapping.Store(false)
-	p.checks.manifestDue.Store(true)
+	defer p.manifest.endSwap()
 	if swapErr == nil { // A failed sync of the new segments does not affect the log.
 		swapErr = p.installSegments()
 		if errors.Is(swapErr, seglog.ErrInterrupted) || errors.Is(swapErr, segment.ErrSync) {
@@ -251,7 +228,7 @@ func (p committer) swapSegments() error {
 		}
 	}
 	if swapErr != nil {
-		p.updateManifest()
+		p.manifest.update()
 		return fmt.Errorf("%s: %w", p.log.name(), swapErr)
 	}
 	return nil
@@ -275,10 +252,10 @@ func (p committer) installSegments() error {
 		p.log.noteEdit()    // readers may have looked at the old segments meanwhile
 		p.holes.noteFound() // the new ones may have holes
 		_ = p.segmentsLeft(pendingDelete, nil)
-		staged = p.stageManifest()
+		staged = p.manifest.stageUpdate()
 	})
 	if err == nil {
-		p.publishManifest(staged)
+		p.manifest.publishUpdate(staged)
 	}
 	return err
 }
@@ -290,7 +267,7 @@ func (p committer) segmentsLeft(paths []string, err error) error {
 	p.upkeep.removeLaterLocked(paths)
 	if err == nil {
 		if p.swap != nil {
-			p.mu.samples = p.mu.samples.add(p.swap.samples)
+			p.manifest.addSamplesLocked(p.swap.samples)
 		}
 		p.log.markDirtyLocked()
 		p.snapshots.prune(math.MaxInt)
@@ -306,14 +283,11 @@ func (p committer) lowerStart() error {
 	lost := segment.Hole{From: max(p.logStart, p.mark.LocalStart), To: p.LocalStart()}
 	p.log.markDirtyLocked()
 	p.epochs.doubtBelow(lost.To)
-	m := p.describeLocked(p.RecoveryPoint())
-	if m.Start = lost.From; lost.From < lost.To {
-		m.Damage = slices.Insert(m.Damage, 0, [2]int64{lost.From, lost.To})
-	}
+	tier := ""
 	if p.tiered {
-		m.Tier = p.mark.FileName()
+		tier = p.mark.FileName()
 	}
-	err := p.manifest.storeDurably(m) // first, or after a crash the holes would pass for the work of compaction
+	err := p.manifest.storeLowerStartLocked(lost, tier) // first, or after a crash the holes would pass for the work of compaction
 	if err == nil && lost.From < p.FirstSegmentBase() {
 		err = p.log.Prepend(lost.From)
 	}
@@ -362,8 +336,19 @@ func (p committer) discardPoints() error {
 func (p committer) voidJournal() error {
 	onlySealed := p.swap != nil && !slices.Contains(p.swap.old, p.log.Active())
 	if onlySealed && p.synced.Attached() && p.Config().FlushMessages != math.MaxInt64 {
-		p.ensureManifest()
+		p.manifest.ensure()
 		return p.synced.renewID()
 	}
 	return p.synced.detach()
+}
+
+// refillsFrom returns the offset from which the log may get records of another copy, by the change or after it.
+func (c *change) refillsFrom(o Offsets) (offset int64, ok bool) {
+	switch {
+	case c.truncateTo != nil:
+		return *c.truncateTo, *c.truncateTo < o.LogEnd
+	case c.swap != nil:
+		return c.swap.new[0].Base(), c.swap.keepsRecords
+	}
+	return 0, c.rewrites(o)
 }

@@ -146,9 +146,9 @@ func (p *Partition) markLost() (marked bool) {
 
 // segmentOwner is the log as its segments see it. They call it in the middle of any read, so it takes no lock.
 type segmentOwner struct {
-	holes  *holeTracker
-	checks *checks
-	upkeep *upkeep
+	holes    *holeTracker
+	manifest *manifestKeeper
+	upkeep   *upkeep
 	// damaged is Options.Damaged.
 	damaged func()
 }
@@ -161,7 +161,7 @@ func (o *segmentOwner) Expect(s *segment.Segment) (x segment.Expect, ok bool) {
 // HolesChanged implements segment.Owner. The manifest has to list a new hole, or after a restart it could pass for a gap.
 func (o *segmentOwner) HolesChanged(*segment.Segment) {
 	o.holes.noteFound()
-	o.checks.manifestDue.Store(true)
+	o.manifest.markDue()
 	if o.holes.isOpening() { // The caller of Open looks for itself.
 		return
 	}

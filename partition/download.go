@@ -197,7 +197,7 @@ func (p committer) prependSegments() error {
 	}
 	p.log.markDirtyLocked()
 	p.mu.Unlock()
-	if err := errors.Join(p.saveEpochs(), p.weakenManifest()); err != nil {
+	if err := errors.Join(p.saveEpochs(), p.manifest.weakenForStarts(p.tiered)); err != nil {
 		return p.log.ioFailed(err)
 	}
 	err := p.log.Extend(d.new.Segments())
@@ -211,11 +211,7 @@ func (p committer) prependSegments() error {
 		}
 	}
 	if err == nil {
-		p.mu.Lock()
-		m := p.describeFromLocked(p.mark.LocalStart, p.RecoveryPoint())
-		p.mu.Unlock()
-		m.Tier = p.mark.FileName()
-		err = p.manifest.storeDurably(m)
+		err = p.manifest.storeDownloaded(p.mark)
 	}
 	if err == nil {
 		err = p.log.saveTierMark(p.mark)

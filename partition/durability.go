@@ -23,7 +23,7 @@ func (d durability) Attach() error {
 	if err := d.detach(); err != nil { // This completes one that has failed.
 		return err
 	}
-	p.ensureManifest()
+	p.manifest.ensure()
 	id, err := d.createID()
 	if err != nil {
 		return err
@@ -48,7 +48,7 @@ func (d durability) Detach() error {
 // TailOrBypass returns what the journal must take to make the whole log durable, or the reason why that needs a Flush.
 func (d durability) TailOrBypass() (t unsyncedTail, bypass journal.Bypass) {
 	t, bypass = d.tail()
-	if d.p.log.isOffline() || (d.p.checks.manifestDue.Load() && !d.p.checks.swapping.Load()) {
+	if d.p.log.isOffline() || d.p.manifest.needsFlush() {
 		return unsyncedTail{}, journal.Unavailable
 	}
 	return t, bypass

@@ -182,7 +182,7 @@ func (p editor) replace(s *swap) error {
 	}
 	// Open refuses an earlier version of a sampled segment. One that differs only in erased records is simply erased again.
 	if !s.erases || s.old[0].Base() < p.GapsBelow() {
-		s.samples = p.takeSamples(s.new)
+		s.samples = p.manifest.takeSamples(s.new)
 	}
 	return p.commit(p.by, func(c *change) error {
 		if c.swap = s; s.erases { // It depends on no other segment, and its only new gaps are the holes below the log start.

@@ -44,7 +44,7 @@ func TestAnUnreadableEpochFileDoesNotMakeTheLastBatchDamaged(t *testing.T) {
 		require.NoError(t, err)
 	}
 	require.NoError(t, b.part.Flush())
-	b.editFile(manifestInTests, func([]byte) []byte { return encodeChecked(b.part.describeLocked(1)) })
+	b.editFile(manifestInTests, func([]byte) []byte { return encodeChecked(b.part.manifest.describeLocked(1)) })
 	b.editFile(filepath.Join(dir, epochFile), func([]byte) []byte { return []byte("unreadable") })
 	b = b.twinOfStopped()
 	b.open(false)

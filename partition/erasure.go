@@ -1,23 +1,28 @@
 package partition
 
 import (
-	"fmt"
 	"math"
 	"sync/atomic"
 
 	"github.com/kbroker/kbroker/internal/base/erased"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
-	"github.com/kbroker/kbroker/partition/seglog"
 )
 
-// erasureState says which erased records have left the segments (partition.P16). It changes only under Partition.changing.
+// erasureState owns the progress of erasure, which says which erased records have left the segments. It changes only under changing.
+//
+// The progress rises only after the swaps of a pass are durable, and covers only offsets that the log had when the pass began. It is lowered
+// before records of another copy can take such an offset (partition.P16). Say that offset 41 is erased here, and that a repair then brings it
+// back from a replica that has not erased it yet. If the progress stayed, no pass would look at offset 41 again.
 type erasureState struct {
+	log *localLog
 	// done is nil in a log that never had a pass.
 	done atomic.Pointer[erasureDone]
 	// refills counts the changes after which an offset may have other records than before.
 	refills atomic.Int64
 }
+
+func (s *erasureState) init(log *localLog) { s.log = log }
 
 // erasureDone is immutable. The manifest has only the progress, so after a start the first segment is searched again.
 type erasureDone struct {
@@ -32,27 +37,15 @@ func (s *erasureState) load() erasureDone {
 	return erasureDone{}
 }
 
-// lowerFor must precede a change. Each one that lowers the progress stores or removes the manifest before it touches a segment.
-func (s *erasureState) lowerFor(c *change, o Offsets) {
-	from, ok := c.refillsFrom(o)
-	if !ok {
-		return
-	}
+func (s *erasureState) store(done erasureDone) { s.done.Store(&done) }
+
+// lowerTo must precede a change that may refill the offsets from one on, and voids a running pass. Each such change stores or removes the
+// manifest before it touches a segment, which makes the lower progress durable.
+func (s *erasureState) lowerTo(offset int64) {
 	s.refills.Add(1)
 	if done := s.done.Load(); done != nil {
-		s.done.Store(&erasureDone{done.progress.Lower(from), min(done.emptiedBelow, from)})
+		s.store(erasureDone{done.progress.Lower(offset), min(done.emptiedBelow, offset)})
 	}
-}
-
-// refillsFrom returns the offset from which the log may get records of another copy, by the change or after it.
-func (c *change) refillsFrom(o Offsets) (offset int64, ok bool) {
-	switch {
-	case c.truncateTo != nil:
-		return *c.truncateTo, *c.truncateTo < o.LogEnd
-	case c.swap != nil:
-		return c.swap.new[0].Base(), c.swap.keepsRecords
-	}
-	return 0, c.rewrites(o)
 }
 
 // listedErasure is the manifest's form of an erased.Progress.
@@ -94,43 +87,21 @@ func StoredErasure(fsys vfs.FS, dir string) (erased.Progress, error) {
 	return m.erasureProgress(), err
 }
 
-// erasure is a log as a copy from which records are erased.
-type erasure struct{ p *Partition }
-
-// Erasure returns the operations for erasing single records. Only Pass blocks.
-func (p *Partition) Erasure() erasure { return erasure{p} }
-
 // Progress says which listed records have durably left the segments.
-func (e erasure) Progress() erased.Progress { return e.p.erasure.load().progress }
+func (s *erasureState) Progress() erased.Progress { return s.load().progress }
 
 // EmptiedBelow returns an offset below which the segments have no records other than markers.
-func (e erasure) EmptiedBelow() int64 {
-	return max(e.p.FirstSegmentBase(), e.p.erasure.load().emptiedBelow)
+func (s *erasureState) EmptiedBelow() int64 {
+	return max(s.log.firstBase(), s.load().emptiedBelow)
 }
 
 // Refills counts the truncations, repairs, downloads and similar changes since Open.
-func (e erasure) Refills() int64 { return e.p.erasure.refills.Load() }
+func (s *erasureState) Refills() int64 { return s.refills.Load() }
 
 // Due returns the first listed offset that needs a pass, now or once the log has reached it.
-func (e erasure) Due(list *erased.List) (offset int64, ok bool) {
-	for r := range list.Due(e.Progress(), e.p.FirstSegmentBase(), math.MaxInt64) {
+func (s *erasureState) Due(list *erased.List) (offset int64, ok bool) {
+	for r := range list.Due(s.Progress(), s.log.firstBase(), math.MaxInt64) {
 		return r.First, true
 	}
 	return 0, false
-}
-
-// finish records a pass, unless a change has overtaken it. If the manifest cannot be written, the next start repeats the search.
-func (e erasure) finish(refills int64, done erasureDone) error {
-	p := e.p
-	p.changing.Lock()
-	defer p.changing.Unlock()
-	if e.Refills() != refills {
-		return fmt.Errorf("%s: %w", p.log.name(), seglog.ErrChanged)
-	}
-	before := e.Progress()
-	if p.erasure.done.Store(&done); done.progress != before {
-		p.checks.manifestDue.Store(true)
-		p.updateManifest()
-	}
-	return p.Err()
 }

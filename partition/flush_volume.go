@@ -85,7 +85,7 @@ func (f *volumeFlush) beginAttach() bool {
 	if f.p.Err() != nil || d.hasID() { // Another Attach has come first, or has failed halfway.
 		return d.Attached()
 	}
-	f.p.ensureManifest()
+	f.p.manifest.ensure()
 	var err error
 	f.newID, err = d.createID()
 	return err == nil
@@ -107,8 +107,8 @@ func (f *volumeFlush) Rename() bool {
 	defer p.changing.Unlock()
 	p.mu.Lock()
 	ok, currentEpochs := f.appliesLocked() && f.last.Promote() == nil, p.epochs.isCurrent(f.epochs)
-	if ok && f.last.Base() > p.manifest.end {
-		f.manifest = p.describeLocked(f.end.LogEnd)
+	if ok && p.manifest.lacksSegment(f.last) {
+		f.manifest = p.manifest.describeLocked(f.end.LogEnd)
 	}
 	p.mu.Unlock()
 	if f.manifest != nil {

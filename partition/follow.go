@@ -184,7 +184,7 @@ func (p *Partition) acceptGapLocked(base int64) error {
 	if base <= p.GapsBelow() {
 		return nil
 	}
-	if err := p.allowGapsLocked(limit); err != nil { // at once for all that may follow, since it costs syncs
+	if err := p.manifest.weakenForGapsLocked(limit); err != nil { // at once for all that may follow, since it costs syncs
 		return p.log.ioFailed(err)
 	}
 	return nil
@@ -205,7 +205,7 @@ func (p *Partition) followLocked(r *run, c *chunk, cfg *config.Topic, res *Appen
 		return err
 	}
 	if limit := p.holes.gapLimit(); r.thinned && p.GapsBelow() < r.end && r.end <= limit { // see mayBeCompactedBeyond
-		if err := p.allowGapsLocked(limit); err != nil {
+		if err := p.manifest.weakenForGapsLocked(limit); err != nil {
 			return p.log.ioFailed(err)
 		}
 	}
@@ -213,7 +213,7 @@ func (p *Partition) followLocked(r *run, c *chunk, cfg *config.Topic, res *Appen
 		return err
 	}
 	if c.holdsChanging { // Otherwise writeLocked does it.
-		p.ensureManifestLocked()
+		p.manifest.ensureLocked()
 	}
 	p.epochs.begin(r.epoch, r.base)
 	if err := p.writeLocked(r.batches, r.end-1, c.rollTime(r), cfg, res); err != nil {

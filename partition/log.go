@@ -121,5 +121,13 @@ func (l *localLog) firstBatchFrom(offset int64) (h record.Header, ok bool, err e
 	return h, false, nil
 }
 
+// nextBase returns the base offset of the segment after the one that holds offset. ok is false if there is none.
+func (l *localLog) nextBase(offset int64) (base int64, ok bool) {
+	if segs := l.From(offset); len(segs) > 1 {
+		return segs[1].Base(), true
+	}
+	return 0, false
+}
+
 // offsetRange has the offsets from from up to, but not including, to.
 type offsetRange struct{ from, to int64 }

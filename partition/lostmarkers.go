@@ -128,7 +128,7 @@ func (m *markerSearch) run(open []producer.Info) error {
 	if i < 0 {
 		return seglog.ErrChanged
 	}
-	if found, ok := m.p.markersInBadBytes(m.s, holes[i]); ok {
+	if found, ok := markersInBadBytes(m.p.kept.read(m.s, holes[i]), holes[i]); ok {
 		maps.DeleteFunc(found, func(at int64, _ record.Batch) bool { return at < m.d.From })
 		m.placed = found
 		return nil

@@ -1,12 +1,14 @@
 package partition
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"math/rand/v2"
-	"path/filepath"
+	"os"
 	"slices"
 	"time"
 
@@ -27,9 +29,11 @@ func Open(ctx context.Context, o Options) (*Partition, error) {
 
 		setAside: o.SetAside,
 	}
-	p.asOwner = segmentOwner{&p.holes, &p.checks, &p.upkeep, o.Damaged}
+	p.asOwner = segmentOwner{&p.holes, &p.manifest, &p.upkeep, o.Damaged}
 	p.log.init(&o, &p.asOwner)
-	p.manifest.log, p.snapshots.log = &p.log, &p.log
+	p.snapshots.log = &p.log
+	p.erasure.init(&p.log)
+	p.manifest.init(&p.mu, &p.log, &p.holes, &p.epochs, &p.synced, &p.erasure, &p.kept)
 	p.points.init(&p.log, &p.holes, &p.producers, o.PointDue)
 	p.holes.init(&p.log)
 	p.history.init(&p.log, &p.holes, &p.snapshots)
@@ -131,7 +135,7 @@ func (p opener) finishDamage(ctx context.Context) error {
 	if err := p.log.SyncProvisional(); err != nil {
 		return err
 	}
-	return p.manifest.storeDurably(p.describeLocked(p.LogEndOffset()))
+	return p.manifest.storeDurably(p.manifest.describeLocked(p.LogEndOffset()))
 }
 
 // openFiles lists the segments, and reads the manifest and the leader epochs. The manifest is nil if nothing is left of it.
@@ -149,11 +153,11 @@ func (p opener) openFiles(o *Options) (*manifest, error) {
 	p.checks.opening.hasPoint = slices.Contains(others, seglog.PointFile)
 	p.holes.beginOpen()
 	p.snapshots.find(others)
-	p.adoptSamples(m)
+	p.manifest.adoptSamples(m)
 	if err := p.synced.removeIDsAtOpen(others); err != nil {
 		return nil, err
 	}
-	p.mu.hasKeptBytes = slices.ContainsFunc(others, func(name string) bool { return filepath.Ext(name) == keptSuffix })
+	p.kept.init(&p.log, others)
 	summary, hasSummary, err := p.manifest.findSummary(others)
 	if err = errors.Join(err, p.log.findTierMark(others, m)); err != nil {
 		return nil, err
@@ -166,48 +170,9 @@ func (p opener) openFiles(o *Options) (*manifest, error) {
 		return nil, err
 	}
 	if m == nil && hasSummary { // mutant: ignore-summary
-		m = p.manifestFrom(summary)
-		p.distrustTxnIndexes(summary)
+		m = p.manifest.fromSummary(summary)
 	}
 	return m, nil
-}
-
-// expect notes what the log must hold from its local start on, and which of that is missing. m may be nil.
-func (p opener) expect(m *manifest, o *Options, start int64) error {
-	opening, first := p.checks.opening, p.FirstSegmentBase()
-	p.holes.expectTornFrom(p.log.Active().Base())
-	opening.afterKafka = m == nil && o.AfterKafka
-	if m != nil {
-		p.deletedBelow.Store(min(m.DeletedBelow, m.Start))
-		p.holes.setGapsBelow(m.GapsBelow)
-		p.checks.manifestDue.Store(m.Swap.To > 0)
-		opening.end, opening.synced = m.End, max(m.End, o.RecoveryPoint)
-		p.holes.expectLost(m.lostSegments(&p.log)...) // mutant: ignore-short-segment
-		p.holes.expectLost(m.stillLost(&p.log)...)
-	}
-	unlisted := !p.manifest.tried.Load()
-	if m != nil && !unlisted { // A summary only gives suspects.
-		opening.knownDamage = m.Damage
-	}
-	if unlisted && !o.AfterKafka {
-		p.holes.expectLost(p.lostTails(min(opening.synced, p.GapsBelow()))...)
-	}
-	if first <= start {
-		return nil
-	}
-	p.holes.expectLost(segment.Hole{From: start, To: first})
-	// Without a list of the segments, after a crash the empty segment would look like the work of compaction.
-	if m == nil {
-		m = p.manifestFrom(seglog.Summary{Start: start, End: start, GapsBelow: math.MaxInt64})
-	}
-	if unlisted && first <= m.GapsBelow {
-		m.Damage = append(m.Damage, [2]int64{start, first})
-		if err := p.manifest.storeDurably(m); err != nil {
-			return err
-		}
-		p.manifest.end = 0 // its epochs are still those of the epoch file
-	}
-	return p.log.Prepend(start)
 }
 
 // finishOpen publishes the bounds and loads the producers. If a recovery has rebuilt them up to the end, scannedFrom is where it began.
@@ -230,7 +195,7 @@ func (p opener) finishOpen(o *Options, start, end, scannedFrom, doubtFrom int64)
 	if err := p.epochs.readOldest(start); err != nil {
 		return err
 	}
-	if err := p.epochs.doubtStartsAfterHoles(max(start, p.manifest.end)); err != nil {
+	if err := p.epochs.doubtStartsAfterHoles(max(start, p.manifest.storedEnd())); err != nil {
 		return err
 	}
 	if err := errors.Join(p.snapshots.dropAbove(end), p.points.discardSaved(above(end))); err != nil {
@@ -256,10 +221,95 @@ func (p opener) doubtEpochs(m *manifest, logStart, start int64) (from int64, err
 	o := p.checks.opening
 	if p.epochs.forgetIfOutdated(m, logStart, start) {
 		o.epochFileWrong = true
-		p.checks.manifestDue.Store(true)
+		p.manifest.markDue()
 	}
 	if m == nil { // the log of another program is left to the scrub; mutant: trust-unlisted-epochs
 		return math.MaxInt64, nil
 	}
-	return p.epochs.checkBeforeRecovery(offsetRange{max(start, p.manifest.end), o.synced}, o.epochFileWrong)
+	return p.epochs.checkBeforeRecovery(offsetRange{max(start, p.manifest.storedEnd()), o.synced}, o.epochFileWrong)
+}
+
+// openSegments is seglog.Open without the segments that compaction has merged into another one. They would serve deleted keys,
+// and hide the rest of the merged segment. m may be nil.
+func (p opener) openSegments(m *manifest, ifEmpty int64) (others []string, err error) {
+	log := &p.log
+	others, err = log.openSegments(ifEmpty, &p.mu.Mutex)
+	if err != nil || m == nil {
+		return others, err
+	}
+	if err := cmp.Or(m.refuseOlderSegments(log), m.refuseNewerSegments(log, others)); err != nil {
+		return nil, err
+	}
+	outdated := m.overlapping(log)
+	if len(outdated) == 0 {
+		return others, nil
+	}
+	log.Retire()
+	for _, s := range outdated {
+		if err := p.leaveOut(s, log.From(s.Base())[1].Base()); err != nil {
+			return nil, err
+		}
+	}
+	if err := log.syncFolder(); err != nil {
+		return nil, err
+	}
+	return log.openSegments(ifEmpty, &p.mu.Mutex)
+}
+
+// leaveOut sets a segment aside, because it may also be one that was given up as lost and has been found again.
+func (p opener) leaveOut(s *segment.Segment, end int64) error {
+	if p.setAside != nil && s.Size() > 0 {
+		f, err := p.log.fs().Open(s.LogPath(), os.O_RDONLY, 0)
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(p.setAside(s.Base(), end, io.NewSectionReader(f, 0, s.Size()), s.Size()), f.Close()); err != nil {
+			return err
+		}
+	}
+	return p.log.fs().Rename(s.LogPath(), s.Path(keptSuffix))
+}
+
+// adoptPutBack finds batches where the manifest has damage. Indexes and producers were derived without them, so it corrects those
+// as a repair does. The manifest changes only afterwards, so a crash repeats this.
+func (p opener) adoptPutBack(ctx context.Context) error {
+	var last *segment.Segment
+	for _, d := range p.checks.opening.knownDamage {
+		for _, s := range p.log.From(d[0]) {
+			if s.Base() >= d[1] {
+				break
+			}
+			found, ok, err := s.Find(d[0])
+			if ok && found.Header.BaseOffset < d[1] && s != last {
+				last, err = s, p.deriveAgain(ctx, s)
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (p opener) deriveAgain(ctx context.Context, s *segment.Segment) error {
+	producers, err := p.history.producersAt(s.Base())
+	if err != nil {
+		return err
+	}
+	x, _ := p.holes.expect(s) // nothing else changes the log yet
+	r := repair{p: p.Partition, want: offsetRange{s.Base(), x.End}, end: x.End, generation: p.Generation(), producers: producers}
+	return r.correctFrom(ctx, s.Base())
+}
+
+func (p opener) expect(m *manifest, o *Options, start int64) error {
+	opening := p.checks.opening
+	p.holes.expectTornFrom(p.log.Active().Base())
+	opening.afterKafka = m == nil && o.AfterKafka
+	if m != nil {
+		opening.end, opening.synced = m.End, max(m.End, o.RecoveryPoint)
+	}
+	if p.manifest.exists() {
+		opening.knownDamage = m.Damage
+	}
+	return p.manifest.compareWithFiles(m, start, opening.synced, o.AfterKafka)
 }

@@ -25,12 +25,11 @@ type Partition struct {
 	asOwner   segmentOwner
 	setAside  func(from, to int64, batches io.Reader, size int64) error
 
-	manifest  manifestFiles
+	manifest  manifestKeeper
+	kept      keptBytes
 	snapshots snapshotFiles
 
 	synced syncState
-	// deletedBelow is the result of DeletedBelow.
-	deletedBelow atomic.Int64
 
 	checks  checks
 	erasure erasureState
@@ -43,9 +42,7 @@ type Partition struct {
 	// can run then anyway.
 	mu struct {
 		sync.Mutex
-		samples      samples
-		closed       bool
-		hasKeptBytes bool // there may be files of bad bytes
+		closed bool
 		// jitter is the active segment's share of segment.jitter.ms, in [0, 1). A share stays valid when the settings change.
 		jitter float32
 		// rollBase is when the active segment was begun, in Unix ms, for rolling by time when its records carry none.
@@ -148,7 +145,7 @@ func (p *Partition) Flush() error {
 	}
 	p.changing.Lock()
 	defer p.changing.Unlock()
-	p.updateManifest()
+	p.manifest.update()
 	return nil
 }
 
@@ -175,7 +172,10 @@ func (p *Partition) flush() (done bool, err error) {
 		p.synced.advanceJournaled(point, b)
 		return true, nil
 	}
-	p.draftManifest(end)
+	if p.log.Active().Provisional() && p.changing.TryLock() {
+		p.manifest.draftAfterRoll(end)
+		p.changing.Unlock()
+	}
 	if err = p.snapshots.prepareSync(from); err == nil {
 		err = p.log.Sync(from)
 	}
@@ -217,8 +217,6 @@ func (p *Partition) Abandon() {
 
 // checks is the state of the detection of damage. Segments use it in the middle of any read, so none of it needs the log's locks.
 type checks struct {
-	// indexesDue and manifestDue ask for work that a reader cannot do itself.
-	manifestDue, swapping atomic.Bool
 	// rebuilding is held while indexes are rebuilt. Lock order: rebuilding, then changing.
 	rebuilding sync.Mutex
 	opening    *opening // nil once Open has returned

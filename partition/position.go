@@ -45,9 +45,4 @@ func (p *Partition) ReadAfter(end Position, r ReadRequest) (ReadResult, error) {
 }
 
 // NextSegment returns the base offset of the segment after the one that holds offset. ok is false if there is none.
-func (p *Partition) NextSegment(offset int64) (base int64, ok bool) {
-	if segs := p.log.From(offset); len(segs) > 1 {
-		return segs[1].Base(), true
-	}
-	return 0, false
-}
+func (p *Partition) NextSegment(offset int64) (base int64, ok bool) { return p.log.nextBase(offset) }

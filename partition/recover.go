@@ -72,7 +72,7 @@ func (p opener) recover(ctx context.Context, start int64) (end int64, err error)
 	o.scannedFrom = segs[first].Base()
 	for i, s := range segs[:first] {
 		// The indexes that the manifest covers are checked when they are first used, as after a clean stop.
-		if segs[i+1].Base() > p.manifest.end && !s.IndexSane() {
+		if segs[i+1].Base() > p.manifest.storedEnd() && !s.IndexSane() {
 			if err := p.reindexLocked(s); err != nil {
 				return 0, err
 			}

@@ -65,7 +65,7 @@ func (r *reindexing) installLocked() error {
 	}
 	r.s.SetIndexes(r.indexes)
 	p.log.noteEdit()
-	p.checks.manifestDue.Store(true)
+	p.manifest.markDue()
 	p.log.markDirtyLocked()
 	if r.s == p.log.Active() {
 		r.s.LimitIndexMemory()

@@ -218,7 +218,7 @@ func (r *repair) fill(ctx context.Context, h segment.Hole, start int64) error {
 	if whole || h.Pos == h.End {
 		return nil
 	}
-	return r.keepBytes(h)
+	return r.p.kept.save(r.old, h, &r.p.mu)
 }
 
 // hasEnough reports whether what was fetched for a hole should be committed before more is: it fills a segment, or the disk.
@@ -245,7 +245,7 @@ func (r *repair) swap() error {
 	p := r.p
 	err := p.commit(removal.None(), func(c *change) error {
 		c.swap = &swap{generation: r.generation, old: []*segment.Segment{r.old}, new: r.new.Segments(), gapsBelow: r.lastGap, keepsRecords: true}
-		c.swap.samples = p.samplesAfterRepair(c.swap.new, max(r.lastGap, p.GapsBelow()))
+		c.swap.samples = p.manifest.samplesAfterRepair(c.swap.new, max(r.lastGap, p.GapsBelow()))
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if p.Generation() == r.generation && r.epochsDiffer {

@@ -145,7 +145,7 @@ func (w *scrubPass) finish() (rebuilt int, err error) {
 	p := w.p
 	p.changing.Lock()
 	defer p.changing.Unlock()
-	defer p.updateManifest()
+	defer p.manifest.update()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !w.fromStart || w.shape != p.log.editCount() || p.holes.any() || p.Err() != nil {
@@ -154,8 +154,8 @@ func (w *scrubPass) finish() (rebuilt int, err error) {
 	if w.next < w.goal {
 		w.lastGap = w.goal
 	}
-	if w.lastGap < p.GapsBelow() && p.GapsBelow() > p.LocalStart() || p.epochs.doubtedBelow() > p.LocalStart() || p.mu.hasKeptBytes {
-		p.checks.manifestDue.Store(true)
+	if w.lastGap < p.GapsBelow() && p.GapsBelow() > p.LocalStart() || p.epochs.doubtedBelow() > p.LocalStart() || p.kept.any() {
+		p.manifest.markDue()
 	}
 	if p.GapsBelow() <= p.LogEndOffset() { // Otherwise it shows that the copy of a compacted log is unfinished.
 		p.holes.setGapsBelow(min(w.lastGap, p.GapsBelow()))
@@ -166,7 +166,7 @@ func (w *scrubPass) finish() (rebuilt int, err error) {
 		}
 		p.epochs.adoptScrubbed(w.epochs, w.next)
 		rebuilt = 1
-		p.checks.manifestDue.Store(true)
+		p.manifest.markDue()
 	}
 	p.epochs.endDoubt()
 	if err := p.epochs.scrubFile(p.RecoveryPoint()); err != nil {

@@ -22,4 +22,4 @@ func reconcileStarts(checkpoint, firstSegment int64, m *manifest, log *localLog,
 // DeletedBelow returns the last log start that retention, DeleteRecords or the leader has set, or 0 if none is known. The manifest
 // stores it before segments are dropped. So after a crash it tells deleted segments from lost ones, even if the owner's checkpoint of
 // the log start is older.
-func (p *Partition) DeletedBelow() int64 { return p.deletedBelow.Load() }
+func (p *Partition) DeletedBelow() int64 { return p.manifest.deletedBelow() }

@@ -154,6 +154,6 @@ func (p *Partition) AdoptEpochs(tiered []epoch.Entry) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.epochs.adoptInHoles(tiered) {
-		p.checks.manifestDue.Store(true)
+		p.manifest.markDue()
 	}
 }

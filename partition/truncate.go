@@ -18,13 +18,7 @@ func (p committer) truncateLocked(to int64) error {
 	}
 	p.log.markDirtyLocked()
 	p.log.noteEdit()
-	m := p.describeLocked(min(p.RecoveryPoint(), p.log.From(max(0, to-1))[0].Base()))
-	m.Damage = slices.DeleteFunc(m.Damage, func(d [2]int64) bool { return d[0] >= to })
-	for i := range m.Damage {
-		m.Damage[i][1] = min(m.Damage[i][1], to)
-	}
-	m.Damaged = slices.DeleteFunc(m.Damaged, func(listed listedSegment) bool { return listed.End > m.End })
-	if err := p.manifest.weaken(m); err != nil {
+	if err := p.manifest.weakenForTruncationLocked(to); err != nil {
 		return p.log.ioFailed(err)
 	}
 	// Lower the bounds first, so that no reader is sent to removed bytes.
@@ -34,7 +28,7 @@ func (p committer) truncateLocked(to int64) error {
 	})
 	p.synced.cutLocked(to)
 	cut := p.log.From(max(0, to-1))[0]
-	delete(p.mu.samples, cut)
+	p.manifest.dropSamplesLocked(cut)
 	err := p.activateLocked(cut)
 	if err == nil {
 		var paths []string
@@ -106,7 +100,7 @@ func (p committer) persistLogEndLocked(end int64) error {
 		return nil
 	}
 	if !endsWithHole(s) {
-		if err := p.allowGapsLocked(end); err != nil {
+		if err := p.manifest.weakenForGapsLocked(end); err != nil {
 			return err
 		}
 	}

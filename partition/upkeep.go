@@ -27,7 +27,7 @@ func (p *Partition) Upkeep(now time.Time) (flushDue, more bool) {
 		return flushDue, more
 	}
 	_, _ = p.rebuildIndexes() // It is tried again, or the partition is offline.
-	return flushDue || p.checks.manifestDue.Load(), more || p.upkeep.areIndexesDue()
+	return flushDue || p.manifest.isDue(), more || p.upkeep.areIndexesDue()
 }
 
 // RemoveDropped removes the files of dropped segments without waiting for file.delete.delay.ms. Reads in progress finish,

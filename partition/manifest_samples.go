@@ -9,8 +9,9 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-// Compaction keeps a segment's name, so a short file may be an earlier version as well as one that has lost its end. Only the second
-// can be repaired. The manifest tells them apart by a few batches that the earlier versions did not have at those positions.
+// Compaction keeps a segment's name. So a file 0.log that differs from the manifest may have lost its end, or be an earlier version from a
+// backup. Only the first can be repaired, because the second may hold deleted keys. The manifest tells them apart by a few batches that the
+// earlier versions did not have at those positions.
 
 // sample identifies the batch at a position of a segment.
 type sample struct {
@@ -26,24 +27,27 @@ type samples map[*segment.Segment][]sample
 // maxSamples bounds those of one segment. Only a rewrite that leaves all sampled batches in place increases their number.
 const maxSamples = 32
 
-// add takes over more samples, and forgets the segments that have left the log.
-func (s samples) add(more samples) samples {
-	if s == nil {
-		return more
+// addSamplesLocked follows a swap. It also forgets the segments that have left the log.
+func (k *manifestKeeper) addSamplesLocked(more samples) {
+	if k.samples == nil {
+		k.samples = more
+		return
 	}
-	maps.DeleteFunc(s, func(seg *segment.Segment, _ []sample) bool { return seg.Retired() })
-	maps.Copy(s, more)
-	return s
+	maps.DeleteFunc(k.samples, func(s *segment.Segment, _ []sample) bool { return s.Retired() })
+	maps.Copy(k.samples, more)
 }
 
+// dropSamplesLocked is for a segment that is truncated, and may get other batches at the sampled positions.
+func (k *manifestKeeper) dropSamplesLocked(s *segment.Segment) { delete(k.samples, s) }
+
 // takeSamples compares each replacement with the log's segment of its name.
-func (p *Partition) takeSamples(replacements []*segment.Segment) samples {
+func (k *manifestKeeper) takeSamples(replacements []*segment.Segment) samples {
 	taken := samples{}
 	for _, s := range replacements {
-		if old := p.log.From(s.Base())[0]; old.Base() == s.Base() {
-			p.mu.Lock()
-			earlier := p.mu.samples[old]
-			p.mu.Unlock()
+		if old := k.log.From(s.Base())[0]; old.Base() == s.Base() {
+			k.mu.Lock()
+			earlier := k.samples[old]
+			k.mu.Unlock()
 			taken[s] = sampleChange(old, s, earlier)
 		}
 	}
@@ -62,7 +66,7 @@ func sampleChange(old, new *segment.Segment, earlier []sample) (taken []sample) 
 		was, _ := nextOld()
 		due += int64(f.Header.Count)
 		switch n := len(taken); {
-		case was != f || len(earlier)+n == 0 && due <= f.Header.LastOffset():
+		case was != f || (len(earlier)+n == 0 && due <= f.Header.LastOffset()):
 			taken = append(taken, sample{Pos: f.Pos, CRC: f.Header.CRC})
 		case n < len(earlier) && earlier[n].Pos == f.Pos && earlier[n].CRC == f.Header.CRC:
 			taken = append(taken, earlier[n])
@@ -95,11 +99,11 @@ func sampleUnchanged(s *segment.Segment, earlier []sample) (taken []sample) {
 }
 
 // samplesAfterRepair keeps the samples of a segment that is again what it was before its damage. The caller holds changing.
-func (p *Partition) samplesAfterRepair(repaired []*segment.Segment, gapsBelow int64) samples {
+func (k *manifestKeeper) samplesAfterRepair(repaired []*segment.Segment, gapsBelow int64) samples {
 	taken := samples{}
 	for _, s := range repaired {
-		if i := slices.IndexFunc(p.manifest.compacted, func(l listedSegment) bool { return l.identifies(s) }); i >= 0 {
-			taken[s] = p.manifest.compacted[i].Samples
+		if i := slices.IndexFunc(k.compacted, func(l listedSegment) bool { return l.identifies(s) }); i >= 0 {
+			taken[s] = k.compacted[i].Samples
 		} else if s.Base() < gapsBelow && s.Size() > 0 {
 			taken[s] = sampleEnds(s)
 		}
@@ -130,18 +134,18 @@ func (at sample) holdsFor(s *segment.Segment) bool {
 }
 
 // adoptSamples takes the manifest's samples of the segments that are whole. m may be nil.
-func (p opener) adoptSamples(m *manifest) {
+func (k *manifestKeeper) adoptSamples(m *manifest) {
 	if m == nil {
 		return
 	}
 	found := samples{}
-	swapped, _ := m.Swap.outcome(&p.log)
+	swapped, _ := m.Swap.outcome(k.log)
 	for _, listed := range append(m.compacted(), swapped...) {
-		if s := p.log.From(listed.Base)[0]; len(listed.Samples) > 0 && listed.describes(s) {
+		if s := k.log.From(listed.Base)[0]; len(listed.Samples) > 0 && listed.describes(s) {
 			found[s] = listed.Samples
 		}
 	}
 	if len(found) > 0 {
-		p.mu.samples = found
+		k.samples = found
 	}
 }

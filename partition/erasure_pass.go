@@ -17,6 +17,15 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
+// erasure is the progress of a log's erasure, together with the pass that raises it.
+type erasure struct {
+	*erasureState
+	p *Partition
+}
+
+// Erasure returns the operations for erasing single records. Only Pass blocks.
+func (p *Partition) Erasure() erasure { return erasure{&p.erasure, p} }
+
 // erasurePass removes selected records from the segments of a log.
 type erasurePass struct {
 	erasing.Pass
@@ -60,12 +69,29 @@ func (e erasure) Pass(ctx context.Context, o erasing.Pass, room func(n int) erro
 		}
 	}
 	if failure != nil && o.Reread { // It may have found a record that the progress denies.
-		failure = errors.Join(failure, e.finish(refills, erasureDone{}))
+		failure = errors.Join(failure, w.finish(refills, erasureDone{}))
 	}
 	if failure != nil {
 		return w.result, failure
 	}
-	return w.result, e.finish(refills, erasureDone{o.List.After(done.progress, bounds.LogEnd), max(done.emptiedBelow, w.Below)})
+	return w.result, w.finish(refills, erasureDone{o.List.After(done.progress, bounds.LogEnd), max(done.emptiedBelow, w.Below)})
+}
+
+// finish records the pass, unless a change has overtaken it. If the manifest cannot be written, the next start repeats the search.
+func (w *erasurePass) finish(refills int64, done erasureDone) error {
+	p := w.p
+	p.changing.Lock()
+	defer p.changing.Unlock()
+	if p.erasure.Refills() != refills {
+		return fmt.Errorf("%s: %w", p.log.name(), seglog.ErrChanged)
+	}
+	before := p.erasure.Progress()
+	p.erasure.store(done)
+	if done.progress != before {
+		p.manifest.markDue()
+		p.manifest.update()
+	}
+	return p.Err()
 }
 
 // erase handles one segment, which ends at an offset.
@@ -110,7 +136,8 @@ func (w *erasurePass) searchRange(ctx context.Context, s *segment.Segment, from,
 	}
 	var b record.Batch
 	walkErr := s.Headers(first.Pos, func(f segment.Found) bool {
-		if next = f.Header.LastOffset() + 1; f.Header.Size() > record.HeaderSize {
+		next = f.Header.LastOffset() + 1
+		if f.Header.Size() > record.HeaderSize {
 			if b, err = s.ReadBatch(f, b[:0]); err == nil {
 				found, err = w.FoundIn(b)
 			}

@@ -1,12 +1,9 @@
 package partition
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"math"
-	"os"
 	"slices"
 
 	"github.com/kbroker/kbroker/partition/seglog"
@@ -14,8 +11,9 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-// A backup that is copied into a folder which is not empty leaves old and new files. An outdated segment may hold keys whose
-// tombstones are gone from every replica, so no repair can make the log right. It is refused, unless all newer segments have survived.
+// A backup that is copied into a folder which is not empty leaves old and new files. Say that the old segment 0 has k=old at offset 40, and
+// that the tombstone of k at 150 has since gone from every replica. Then k is back, and no repair can make the log right. So Open refuses such
+// a segment, unless the newer one that replaced it has survived too.
 
 var errMixed = errors.New("files of a backup were copied over newer ones, which can bring deleted keys back: stop the node, " +
 	"move its log directory aside, and start it empty if other nodes have all its data; otherwise restore the backup into an empty " +
@@ -25,33 +23,6 @@ var errMixed = errors.New("files of a backup were copied over newer ones, which 
 func foreignSegment(s *segment.Segment) error {
 	return fmt.Errorf("%s is not the segment that this log had. If only this file was copied in, stop the node, move the file away, "+
 		"and put back the one that it replaced if you have it. If not, %w", s.LogPath(), errMixed)
-}
-
-// openSegments is seglog.Open without the segments that compaction has merged into another one. They would serve deleted keys,
-// and hide the rest of the merged segment. m may be nil.
-func (p opener) openSegments(m *manifest, ifEmpty int64) (others []string, err error) {
-	log := &p.log
-	others, err = log.openSegments(ifEmpty, &p.mu.Mutex)
-	if err != nil || m == nil {
-		return others, err
-	}
-	if err := cmp.Or(m.refuseOlderSegments(log), m.refuseNewerSegments(log, others)); err != nil {
-		return nil, err
-	}
-	outdated := m.overlapping(log)
-	if len(outdated) == 0 {
-		return others, nil
-	}
-	log.Retire()
-	for _, s := range outdated {
-		if err := p.leaveOut(s, log.From(s.Base())[1].Base()); err != nil {
-			return nil, err
-		}
-	}
-	if err := log.syncFolder(); err != nil {
-		return nil, err
-	}
-	return log.openSegments(ifEmpty, &p.mu.Mutex)
 }
 
 // overlapping returns the segments that begin within a listed one. The files must confirm the manifest: the listed segment has its
@@ -79,20 +50,6 @@ func (l listedSegment) segmentsWithin(log *localLog) (found []*segment.Segment) 
 }
 
 func (l listedSegment) sealedIn(log *localLog) bool { return log.From(l.End)[0].Base() == l.End }
-
-// leaveOut sets a segment aside, because it may also be one that was given up as lost and has been found again.
-func (p opener) leaveOut(s *segment.Segment, end int64) error {
-	if p.setAside != nil && s.Size() > 0 {
-		f, err := p.log.fs().Open(s.LogPath(), os.O_RDONLY, 0)
-		if err != nil {
-			return err
-		}
-		if err := errors.Join(p.setAside(s.Base(), end, io.NewSectionReader(f, 0, s.Size()), s.Size()), f.Close()); err != nil {
-			return err
-		}
-	}
-	return p.log.fs().Rename(s.LogPath(), s.Path(keptSuffix))
-}
 
 // refuseOlderSegments fails if a compacted segment is an earlier version than the listed one. Of a healthy one it reads one header.
 func (m *manifest) refuseOlderSegments(log *localLog) error {
@@ -137,7 +94,7 @@ func (l listedSegment) refuseOtherBatches(s *segment.Segment) error {
 	x := segment.Expect{GapsBelow: math.MaxInt64, Size: -1}
 	_, err := s.NewChecker().Run(nil, x, segment.Visitor{Batch: func(b record.Batch, pos int64) error {
 		end := pos + int64(len(b))
-		displaced := func(at sample) bool { return pos < at.Pos && at.Pos < end || pos == at.Pos && b.CRC() != at.CRC }
+		displaced := func(at sample) bool { return (pos < at.Pos && at.Pos < end) || (pos == at.Pos && b.CRC() != at.CRC) }
 		switch {
 		case b.BaseOffset() >= l.End:
 		case end > l.Size || slices.ContainsFunc(l.Samples, displaced):

@@ -9,10 +9,10 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/partition/seglog"
+	"github.com/kbroker/kbroker/partition/segment"
 )
 
-// manifestFiles keeps the three files that say what a log must hold: the manifest, its summary, and the mark of a tiered log. Its
-// methods need Partition.changing and no other lock, so appends do not wait for them.
+// manifestFiles is the part of a manifestKeeper that writes the manifest and its summary. Its methods need changing, and no other lock.
 type manifestFiles struct {
 	log *localLog
 	// summary is the name of the seglog.Summary, if there may be one. It implies mayExist.
@@ -24,15 +24,6 @@ type manifestFiles struct {
 	// tried is set once a manifest was read or a write was attempted.
 	tried    atomic.Bool
 	mayExist bool
-}
-
-// read returns nil if there is no manifest, or none that can be used. A power failure may tear one.
-func (f *manifestFiles) read() (m *manifest, err error) {
-	m, f.mayExist, err = readManifest(f.log.fs(), f.log.dir())
-	if m != nil {
-		f.note(m)
-	}
-	return m, err
 }
 
 // readManifest returns nil if there is no manifest, or none that can be used. A power failure may tear one.
@@ -48,6 +39,16 @@ func readManifest(fsys vfs.FS, dir string) (m *manifest, hasFile bool, err error
 	return m, true, nil
 }
 
+// exists reports whether the log has a manifest, as far as it knows. A write that has failed counts too, so that not every append repeats it.
+// It needs no lock.
+func (f *manifestFiles) exists() bool { return f.tried.Load() }
+
+// storedEnd is manifest.End of the last manifest, or 0.
+func (f *manifestFiles) storedEnd() int64 { return f.end }
+
+// lacksSegment reports whether the log has rolled to a segment since the last manifest.
+func (f *manifestFiles) lacksSegment(s *segment.Segment) bool { return s.Base() > f.end }
+
 func (f *manifestFiles) note(m *manifest) {
 	f.end, f.compacted, f.mayExist, f.drafted = m.End, m.compacted(), true, nil
 	f.tried.Store(true)
@@ -55,12 +56,12 @@ func (f *manifestFiles) note(m *manifest) {
 
 // overwrite does not wait for the disk. A power failure may leave the old manifest or none, and both stay right.
 func (f *manifestFiles) overwrite(m *manifest) {
-	if len(m.Damage) > 0 { // this must not be lost
+	if len(m.Damage) > 0 { // A hole that is forgotten could pass for a gap.
 		_ = f.store(m)
 		return
 	}
 	f.note(m)
-	_ = vfs.WriteFile(f.log.fs(), f.log.path(seglog.ManifestFile), encodeChecked(m)) // a partial file is ignored
+	_ = vfs.WriteFile(f.log.fs(), f.log.path(seglog.ManifestFile), encodeChecked(m)) // Open ignores a partial file.
 	_ = f.summarize(m)
 }
 
@@ -78,7 +79,7 @@ func (f *manifestFiles) draft(m *manifest) {
 	f.drafted = m
 	if vfs.BeginReplace(f.log.fs(), path, encodeChecked(m)) != nil || f.log.prepareSync(vfs.TempName(path)) != nil {
 		f.drafted = nil
-		_ = f.log.fs().Remove(vfs.TempName(path)) // stage writes it again
+		_ = f.log.fs().Remove(vfs.TempName(path)) // stage writes it again.
 	}
 }
 
@@ -102,7 +103,7 @@ func (f *manifestFiles) stage(m *manifest) (err error) {
 		err = vfs.SyncFile(f.log.fs(), vfs.TempName(path))
 	}
 	if vfs.IsNoSpace(err) {
-		_ = f.log.fs().Remove(vfs.TempName(path)) // it would keep the last free blocks
+		_ = f.log.fs().Remove(vfs.TempName(path)) // It would keep the last free blocks.
 	}
 	return err
 }
@@ -123,8 +124,8 @@ func (f *manifestFiles) storeDurably(m *manifest) error {
 	return f.log.syncFolder()
 }
 
-// weaken durably puts a manifest in the place of one that a change would make wrong. On a full disk it removes the manifest, so that
-// deletions can make room.
+// weaken durably puts a manifest in the place of one that a change would make wrong. If that fails, as on a full disk, it removes the
+// manifest and its summary: no claim is the weakest one, and a deletion must be able to make room. A later append or flush writes a new one.
 func (f *manifestFiles) weaken(m *manifest) error {
 	if !f.mayExist {
 		return nil
@@ -135,9 +136,9 @@ func (f *manifestFiles) weaken(m *manifest) error {
 	return f.log.syncFolder()
 }
 
-// weakenForSwap is weaken without the last sync of the folder, which the swap does before it writes its plan. It calls syncFiles at
+// weakenBeforePlan is weaken without the last sync of the folder, which the swap does before it writes its plan. It calls syncFiles at
 // the moment when other files can share a flush with the manifest's new name.
-func (f *manifestFiles) weakenForSwap(m *manifest, syncFiles func()) error {
+func (f *manifestFiles) weakenBeforePlan(m *manifest, syncFiles func()) error {
 	stored := false
 	if f.mayExist {
 		f.note(m)
@@ -189,7 +190,7 @@ func (f *manifestFiles) findSummary(names []string) (summary seglog.Summary, ok 
 		return summary, true, nil
 	}
 	for _, name := range found {
-		f.mayExist = true // so that the next change syncs the removal
+		f.mayExist = true // The next change must sync the removal.
 		err = errors.Join(err, f.log.fs().Remove(f.log.path(name)))
 	}
 	return summary, false, err
@@ -206,7 +207,7 @@ func (f *manifestFiles) summarize(m *manifest) error {
 		err = f.log.fs().Rename(f.log.path(old), path)
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		_ = vfs.WriteFile(f.log.fs(), path, nil) // a missing summary claims nothing
+		_ = vfs.WriteFile(f.log.fs(), path, nil) // A missing summary claims nothing.
 	} else if err != nil {
 		return err
 	}

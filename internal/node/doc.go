@@ -10,5 +10,6 @@
 // Invariants:
 //
 //	node.N1  Clients are admitted last, when every API can be served, and disconnected before the components behind them stop.
+//	    ports.go has the sequence.
 //	node.N2  A failed start leaves no goroutine, socket or lock behind.
 package node

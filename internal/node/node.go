@@ -261,12 +261,13 @@ func (n *Node) start(ctx context.Context) error {
 		n.openAuditLog,
 		n.loadCredentials,
 		n.openDisks,
-		// The sockets open early, so that a port in use is reported before anything is written.
+		// ports.go explains when the ports open and close.
 		func() error { return n.sockets.Open(&n.o.Config.Node, n.o.Listen) },
 		n.prepareCluster,
 		n.listenForSchemas,
 		n.openLossJournal,
 		n.startConsole,
+		n.refuseClients,
 		n.banner,
 		n.announce("it is waiting to take over from Apache Kafka's controllers; kbroker takeover status shows the next step"),
 		func() error { return n.takeover.AwaitHandover(ctx, n.serveHandover, n.admitsEarly()) },

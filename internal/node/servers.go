@@ -80,6 +80,9 @@ func (n *Node) startServer() (err error) {
 	service.FetchSessions().Share = n.stateBudget.Share(n.o.Config.Sockets.SessionPartitions, config.SessionPartitionBytes)
 	n.monitorLimits(service.FetchSessions(), lookups)
 	n.o.Registry.MustRegister(service, service.ClientMetrics, service.ClientMetrics.Pushed())
+	if err := n.sockets.ResumeBrokers(); err != nil {
+		return err
+	}
 	n.server, err = n.serve(&n.sockets.Brokers, server.Options{
 		Service: service, Config: n.settings.Current, Registerer: n.o.Registry, Beside: n.controllerServer,
 		ConnectionQuota: n.admitConnection, Background: n.broker.Background(), Image: n.broker.Image, Clients: clients,

@@ -13,7 +13,7 @@ import (
 // These constants bound the duration of a stop.
 const (
 	shutdownTimeout = 10 * time.Second
-	// handOverTimeout and handOverAttempts bound the controlled shutdown within it.
+	// handOverTimeout and handOverAttempts bound the controlled shutdown within it, and leave room for redirectTime.
 	handOverTimeout  = 2500 * time.Millisecond
 	handOverAttempts = 2
 	// kraftHandOverAttempts is higher because Kafka's brokers confirm the new leaders only with their regular heartbeats.
@@ -37,7 +37,9 @@ func (n *Node) stop(started bool) error {
 	defer cancel()
 	if started && n.broker != nil {
 		n.readers.SaveStops(ctx)
-		n.controlledShutdown(ctx)
+		if n.controlledShutdown(ctx) {
+			n.redirectClients(ctx)
+		}
 	}
 	var errs []error
 	if n.server != nil {
@@ -73,11 +75,11 @@ func (n *Node) stop(started bool) error {
 	return err
 }
 
-// controlledShutdown moves this broker's leaderships to others. If that fails the broker stops anyway, and its
-// partitions fail over as after a crash.
-func (n *Node) controlledShutdown(ctx context.Context) {
+// controlledShutdown moves this broker's leaderships to others, and reports whether it has. If that fails the broker stops anyway, and
+// its partitions fail over as after a crash.
+func (n *Node) controlledShutdown(ctx context.Context) bool {
 	if !n.o.Config.Node.ControlledShutdown || n.broker.Image().BrokerCount() < 2 {
-		return
+		return false
 	}
 	var err error
 	attempts := handOverAttempts
@@ -95,6 +97,7 @@ func (n *Node) controlledShutdown(ctx context.Context) {
 	if err != nil {
 		n.log.Warn("stopping without having handed over the leadership of all partitions", zap.Error(err))
 	}
+	return err == nil
 }
 
 func (n *Node) closeLogs() error {

@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/base/identity"
+	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/netio"
 	"github.com/kbroker/kbroker/internal/base/throttle"
 	"github.com/kbroker/kbroker/internal/security/auth/sasl"
@@ -24,6 +25,9 @@ import (
 
 // drainTimeout bounds how long a connection stays open for pending answers after its peer has stopped sending.
 const drainTimeout = 10 * time.Second
+
+// closeDelay is the least time between the last answer to a client and the end of its connection, when the server stops.
+const closeDelay = 250 * time.Millisecond
 
 // errDraining ends the reader of a connection when the server stops.
 var errDraining = errors.New("the server is stopping")
@@ -82,6 +86,8 @@ type conn struct {
 	background throttle.Stream
 	// served is set once the peer has received an answer other than ApiVersions.
 	served atomic.Bool
+	// fromClient is set while the newest request is neither from another node nor from one of kbroker's own programs.
+	fromClient atomic.Bool
 	// cause is the first reason for closing. closeOnce guards it.
 	closeOnce sync.Once
 	cause     error
@@ -161,6 +167,9 @@ func (c *conn) run() {
 	if errors.Is(err, io.EOF) || errors.Is(err, errDraining) {
 		c.drain()
 	}
+	if errors.Is(err, errDraining) {
+		c.delayClose()
+	}
 	c.close(err)
 	c.writers.Wait()
 	c.fetches.Close()
@@ -238,6 +247,19 @@ func (c *conn) drain() {
 		}
 	}
 	c.awaitDelivery()
+}
+
+// isClient reports whether an application uses the connection. A check of the port, as load balancers make it, does not count.
+func (c *conn) isClient() bool { return c.served.Load() && c.fromClient.Load() }
+
+// delayClose lets a client handle its last answer before the connection ends.
+//
+// A stopping server answers the waiting fetches at once. If KafkaJS reads such an answer together with the end of the stream, it queues
+// its next request on the closing connection, where no timeout covers it. That consumer then hangs for ever and reports nothing.
+func (c *conn) delayClose() {
+	if c.isClient() { // mutant: close-with-last-answer
+		loop.Sleep(c.alive, closeDelay-c.silence(), nil)
+	}
 }
 
 // logClose logs why a connection ended. Routine reasons are logged at debug level.

@@ -1,6 +1,10 @@
 package server
 
-import "sync"
+import (
+	"sync"
+
+	"github.com/kbroker/kbroker/internal/server/api"
+)
 
 // maxNodeHosts is far more than a cluster has at one time. Pods get a new address with each restart.
 const maxNodeHosts = 4096
@@ -28,10 +32,12 @@ func (n *nodeHosts) add(host string) {
 	n.known[host] = true
 }
 
-// recognizeNode notes whether the newest request shows the peer to be another node. Only the reader may call it, after the login.
+// recognizeNode notes whether the newest request shows the peer to be another node or a client. Only the reader may call it, after
+// the login.
 func (c *conn) recognizeNode() {
 	if !c.fromNode && c.listener.ForNodes && c.s.o.Service.IsNode(c.peer, c.clientID) {
 		c.fromNode = true
 		c.s.nodeHosts.add(c.host)
 	}
+	c.fromClient.Store(!c.fromNode && !api.IsOwnProgram(c.clientID))
 }

@@ -337,6 +337,26 @@ func TestShutdownAnswersWhatIsInFlight(t *testing.T) {
 	})
 }
 
+func TestShutdownClosesAConnectionSomeTimeAfterItsLastAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := start(t, nil)
+		var h held
+		f.service.serve = h.serve
+		c := f.pipes.dial(t, "10.0.0.1")
+		send(t, c, 1, produceRequest(nil))
+		synctest.Wait()
+		done := make(chan error)
+		go func() { done <- f.Shutdown(t.Context()) }()
+		time.Sleep(time.Second)
+		go h.release(0)
+		readAnswer(t, c)
+		answered := time.Now()
+		requireClosed(t, c)
+		require.Equal(t, 250*time.Millisecond, time.Since(answered))
+		require.NoError(t, <-done)
+	})
+}
+
 // Some clients take the end of a stream for a refused login when only ApiVersions was answered, and do not come back.
 func TestShutdownResetsConnectionsThatNothingWasServedOn(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -127,6 +127,18 @@ func (s *Server) Start() {
 	}
 }
 
+// HasClients reports whether an application is connected. Other nodes do not count.
+func (s *Server) HasClients() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for c := range s.mu.conns {
+		if c.isClient() {
+			return true
+		}
+	}
+	return false
+}
+
 // Shutdown stops accepting, lets every connection answer what it has received, closes them and waits for all goroutines.
 // When ctx ends first, the connections are closed at once and its error is returned.
 func (s *Server) Shutdown(ctx context.Context) error {

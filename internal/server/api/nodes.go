@@ -21,3 +21,11 @@ func (s *Service) IsNode(p *Peer, clientID *string) bool {
 		Operation: kmsg.ACLOperationClusterAction, ResourceType: kmsg.ACLResourceTypeCluster, ResourceName: clusterName, Quiet: true,
 	})
 }
+
+// ownClientID begins the client ids of the command line, and of the clients that run inside a node, such as the console's.
+const ownClientID = "kbroker-"
+
+// IsOwnProgram reports whether a peer says that it is one of kbroker's own clients. Those find a new leader without the old one's help.
+func IsOwnProgram(clientID *string) bool {
+	return clientID != nil && strings.HasPrefix(*clientID, ownClientID)
+}

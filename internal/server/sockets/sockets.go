@@ -19,6 +19,9 @@ import (
 type Socket struct {
 	net.Listener
 	Config config.Listener
+
+	// address is what was given to the ListenFunc.
+	address string
 }
 
 // Set holds the sockets that no server has taken over. Only Advertised and Registered are safe for concurrent use.
@@ -29,6 +32,8 @@ type Set struct {
 	node       *config.Node
 	listen     ListenFunc
 	advertised []config.Listener
+	// suspended has the sockets that SuspendBrokers has closed.
+	suspended []Socket
 }
 
 // Open opens all listeners. A host name is bound on all its addresses that this machine has, so localhost works with
@@ -48,6 +53,35 @@ func (s *Set) Open(node *config.Node, listen ListenFunc) error {
 			s.advertised[i].Port = int32(tcp.Port)
 		}
 	}
+	return nil
+}
+
+// SuspendBrokers closes the broker's sockets until ResumeBrokers, so that they refuse connections. A socket whose port the system has
+// chosen stays open, as in Kafka. It might not get that port again, and no client knows the port before the broker has registered.
+func (s *Set) SuspendBrokers() (err error) {
+	var open []Socket
+	for _, socket := range s.Brokers {
+		if socket.Config.Port == 0 {
+			open = append(open, socket)
+			continue
+		}
+		err = errors.Join(err, socket.Close())
+		s.suspended = append(s.suspended, socket)
+	}
+	s.Brokers = open
+	return err
+}
+
+// ResumeBrokers opens the sockets that SuspendBrokers has closed. It looks no name up again, so it does not depend on a name server.
+func (s *Set) ResumeBrokers() (err error) {
+	for _, socket := range s.suspended {
+		socket.Listener, err = s.listen("tcp", socket.address)
+		if err != nil {
+			return listenError(socket.Config, socket.address, err)
+		}
+		s.Brokers = append(s.Brokers, socket)
+	}
+	s.suspended = nil
 	return nil
 }
 
@@ -72,28 +106,33 @@ func (s *Set) open(l config.Listener) error {
 	port, opened := l.Port, 0
 	var last error
 	for _, addr := range addrs {
-		socket, err := s.listen("tcp", net.JoinHostPort(addr, strconv.Itoa(int(port))))
+		address := joinHostPort(addr, port)
+		socket, err := s.listen("tcp", address)
 		if errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, syscall.EAFNOSUPPORT) {
 			last = err // a name may stand for an address that this machine does not have, as ::1 without IPv6
 			continue
 		}
 		if err != nil {
-			return listenError(l, addr, port, err)
+			return listenError(l, address, err)
 		}
 		if tcp, ok := socket.Addr().(*net.TCPAddr); ok && port == 0 {
 			port = int32(tcp.Port)
 		}
 		if slices.Contains(s.node.ControllerListeners, l.Name) {
-			s.Controllers = append(s.Controllers, Socket{socket, l})
+			s.Controllers = append(s.Controllers, Socket{socket, l, address})
 		} else {
-			s.Brokers = append(s.Brokers, Socket{socket, l})
+			s.Brokers = append(s.Brokers, Socket{socket, l, address})
 		}
 		opened++
 	}
 	if opened == 0 {
-		return listenError(l, l.Host, port, last)
+		return listenError(l, joinHostPort(l.Host, port), last)
 	}
 	return nil
+}
+
+func joinHostPort(host string, port int32) string {
+	return net.JoinHostPort(host, strconv.Itoa(int(port)))
 }
 
 // Addr returns where a listener of the broker is bound, or nil.
@@ -117,8 +156,8 @@ func (s *Set) Close() (err error) {
 // ErrPortInUse is in the error for an address at which another process listens.
 var ErrPortInUse = errors.New("the port is in use by another process")
 
-func listenError(l config.Listener, addr string, port int32, err error) error {
-	where := fmt.Sprintf("listener %s cannot be opened at %s", l.Name, net.JoinHostPort(addr, strconv.Itoa(int(port))))
+func listenError(l config.Listener, address string, err error) error {
+	where := fmt.Sprintf("listener %s cannot be opened at %s", l.Name, address)
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return fmt.Errorf("%s: %w; stop it or choose another port with listeners", where, ErrPortInUse)

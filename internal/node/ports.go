@@ -1,0 +1,40 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/kbroker/kbroker/internal/base/loop"
+)
+
+// Many clients depend on when Apache Kafka opens and closes a port, although the protocol says nothing about that. So the ports for
+// clients go through this sequence, which make maintenance compares with Kafka's:
+//
+//	start  1. They are opened with the other sockets, so that a port in use is reported before anything is written.
+//	       2. They are closed again, and refuse connections for as long as the start takes (refuseClients).
+//	       3. They are opened when every API can be served (startServer).
+//	stop   4. The broker hands over its partitions (controlledShutdown).
+//	       5. It goes on answering, so that its clients learn where the partitions went (redirectClients).
+//	       6. The ports are closed. Each connection answers what it has received, and ends a moment later (server.Shutdown).
+
+// refuseClients closes the ports for clients until the broker can answer there.
+//
+// A start can wait for minutes, for example for the controllers. A new client that is refused tries its next bootstrap address at once.
+// If it were accepted and got no answer, it would wait for its timeout of 15 to 75 seconds, beside brokers that are healthy.
+func (n *Node) refuseClients() error {
+	return n.sockets.SuspendBrokers() // mutant: accept-while-starting
+}
+
+// redirectTime is how long Kafka's brokers answer after a handover, because they wait for their next heartbeat. It has to be well above
+// a second, which is how often @platformatic/kafka retries.
+const redirectTime = 2 * time.Second
+
+// redirectClients keeps a broker answering after it has handed over its partitions.
+//
+// The handover takes milliseconds. KafkaJS and @platformatic/kafka look for a new leader or coordinator only after the old one has
+// answered with an error such as NOT_COORDINATOR. If they found its port closed instead, they would use up their retries there and fail.
+func (n *Node) redirectClients(ctx context.Context) {
+	if n.server.HasClients() { // mutant: close-after-handover
+		loop.Sleep(ctx, redirectTime, nil)
+	}
+}

@@ -15,4 +15,7 @@
 //	services        something that users expect to work during an event (services_test.go)
 //	lookalikes      a situation in which a healthy leader must keep its clients (lookalikes_test.go)
 //	zoneEvents      something that happens to a cluster in three zones (zones_test.go)
+//
+// make maintenance takes the applications of package apps through such events on kbroker and on Apache Kafka, and compares what they see.
+// Its table is maintenanceEvents (maintenance_events_test.go).
 package ordinary

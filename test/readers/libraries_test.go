@@ -3,9 +3,7 @@ package readers
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -30,14 +28,12 @@ type library struct {
 // installer returns the command line of a library's driver. It may put files into dir.
 type installer func(ctx context.Context, name, dir string) ([]string, error)
 
-const saramaModule = "github.com/IBM/sarama@v1.62.0"
-
 var libraries = []library{
 	{name: "java", install: installJava},
 	{name: "librdkafka", install: installPython},
 	{name: "franz-go", install: installFranzGo},
-	{name: "sarama", install: goInstaller(saramaModule)},
-	{name: "kafka-go", install: goInstaller("github.com/segmentio/kafka-go@v0.4.51"), ignoresTransactions: true},
+	{name: "sarama", install: goInstaller(clients.SaramaModule)},
+	{name: "kafka-go", install: goInstaller(clients.KafkaGoModule), ignoresTransactions: true},
 	{name: "kafkajs", install: installKafkaJS},
 	{name: "kafka-python", install: installPython},
 	{name: "aiokafka", install: installPython},
@@ -68,7 +64,7 @@ func installKafkaJS(ctx context.Context, _, _ string) ([]string, error) {
 	return []string{"env", "NODE_PATH=" + modules, "node", "drivers/first_reads.js"}, err
 }
 
-// goInstaller builds a driver inside a copy of its client's module, so that this module does not depend on the client.
+// goInstaller builds a driver inside its client's module.
 func goInstaller(module string) installer {
 	return func(ctx context.Context, name, _ string) ([]string, error) {
 		own, ownErr := os.ReadFile("drivers/" + name + ".go.txt")
@@ -77,22 +73,8 @@ func goInstaller(module string) installer {
 			return nil, err
 		}
 		shared = bytes.Replace(shared, []byte("package readers"), []byte("package main"), 1)
-		sum := sha256.Sum256(fmt.Append(nil, module, own, shared))
-		dir, err := kafka.Installed(fmt.Sprintf("readers-%s-%x", name, sum[:4]), func(dir string) error {
-			src, err := clients.CopyModule(ctx, module, dir)
-			if err != nil {
-				return err
-			}
-			defer os.RemoveAll(src)
-			build := kafka.Command(ctx, "go", "build", "-trimpath", "-o", filepath.Join(dir, name))
-			build.Dir = filepath.Join(src, "driver")
-			return errors.Join(
-				os.Mkdir(build.Dir, 0o755),
-				os.WriteFile(filepath.Join(build.Dir, "main.go"), own, 0o600),
-				os.WriteFile(filepath.Join(build.Dir, "serve.go"), shared, 0o600),
-				kafka.Run(build, io.Discard))
-		})
-		return []string{filepath.Join(dir, name)}, err
+		driver, err := clients.BuildInModule(ctx, module, name, own, shared)
+		return []string{driver}, err
 	}
 }
 

@@ -21,7 +21,7 @@ var writers = map[string]installer{
 	"java": func(ctx context.Context, _, dir string) ([]string, error) {
 		return compileJava(ctx, "drivers/WriteKeys.java", dir)
 	},
-	"sarama": goInstaller(saramaModule),
+	"sarama": goInstaller(clients.SaramaModule),
 	"librdkafka": func(ctx context.Context, _, _ string) ([]string, error) {
 		python, err := clients.Python(ctx, io.Discard)
 		return []string{python, "drivers/write_keys.py"}, err

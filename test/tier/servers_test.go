@@ -4,7 +4,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -45,13 +44,9 @@ func program(t *testing.T, name, condaPackage string) string {
 	}
 	_, err := exec.LookPath("micromamba")
 	require.NoError(t, err, "put %s or micromamba into PATH", name)
-	dir, err := kafka.Installed(strings.ReplaceAll(condaPackage, "=", "-"), func(dir string) error {
-		install := kafka.Command(t.Context(), "micromamba", "create", "-y", "-q", "-p", filepath.Join(dir, "env"),
-			"--override-channels", "-c", "conda-forge", condaPackage)
-		return kafka.Run(install, io.Discard)
-	})
+	path, err := kafka.CondaProgram(t.Context(), condaPackage, name)
 	require.NoError(t, err)
-	return filepath.Join(dir, "env", "bin", name)
+	return path
 }
 
 func freePorts(t *testing.T, count int) (ports []string) {

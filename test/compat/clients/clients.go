@@ -9,6 +9,7 @@
 //	*/consume*   consumers that read the shapes of logs, as python/faust does
 //	*/schemas    drivers of the schema registry's serializers, likewise
 //	*/readers    the packages of ../../readers
+//	*/applications  those of ../../internal/apps
 package clients
 
 import (

@@ -93,3 +93,30 @@ func CopyModule(ctx context.Context, module, dir string) (string, error) {
 	src := filepath.Join(dir, "src")
 	return src, os.CopyFS(src, os.DirFS(info.Dir))
 }
+
+// The Go clients that this module does not depend on.
+const (
+	SaramaModule  = "github.com/IBM/sarama@v1.62.0"
+	KafkaGoModule = "github.com/segmentio/kafka-go@v0.4.51"
+)
+
+// BuildInModule compiles the files of a main package inside a copy of a module, and returns the path of the program. So this module
+// need not depend on the other one. The program is cached under its name.
+func BuildInModule(ctx context.Context, module, name string, files ...[]byte) (string, error) {
+	sum := sha256.Sum256(fmt.Append(nil, module, files))
+	dir, err := kafka.Installed(fmt.Sprintf("driver-%s-%x", name, sum[:4]), func(dir string) error {
+		src, err := CopyModule(ctx, module, dir)
+		if err != nil {
+			return err
+		}
+		defer os.RemoveAll(src)
+		build := kafka.Command(ctx, "go", "build", "-trimpath", "-o", filepath.Join(dir, name))
+		build.Dir = filepath.Join(src, "driver")
+		errs := []error{os.Mkdir(build.Dir, 0o755)}
+		for i, text := range files {
+			errs = append(errs, os.WriteFile(filepath.Join(build.Dir, fmt.Sprint("file", i, ".go")), text, 0o600))
+		}
+		return errors.Join(append(errs, kafka.Run(build, io.Discard))...)
+	})
+	return filepath.Join(dir, name), err
+}

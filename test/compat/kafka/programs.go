@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"time"
 )
@@ -38,6 +39,16 @@ func Needed(ctx context.Context, log io.Writer, probe string, packages ...string
 		return err
 	}
 	return Apt(ctx, log, "", append([]string{"install", "-y", "-qq", "--no-install-recommends"}, packages...)...)
+}
+
+// CondaProgram installs a package of conda-forge with micromamba, unless it is cached, and returns the path of one of its programs.
+func CondaProgram(ctx context.Context, condaPackage, name string) (string, error) {
+	dir, err := Installed(strings.ReplaceAll(condaPackage, "=", "-"), func(dir string) error {
+		install := Command(ctx, "micromamba", "create", "-y", "-q", "-p", filepath.Join(dir, "env"),
+			"--override-channels", "-c", "conda-forge", condaPackage)
+		return Run(install, io.Discard)
+	})
+	return filepath.Join(dir, "env", "bin", name), err
 }
 
 // aptPatience bounds the wait for another process's installation.

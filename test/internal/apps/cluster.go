@@ -20,13 +20,15 @@ import (
 // ControllerPort is the port of the quorum on every node.
 const ControllerPort = 9093
 
-// Cluster has each node on a host of its own.
+// Cluster is the set of nodes that the applications use.
 type Cluster struct {
 	*kit.Cluster
+	// Net is nil if the nodes share the loopback address.
 	Net *netns.Network
 }
 
-// Prepare configures three combined nodes and starts nothing. It skips the test on a machine without network namespaces.
+// Prepare configures three combined nodes, each on a host of its own, and starts nothing. It skips the test on a machine without network
+// namespaces.
 func Prepare(t *testing.T, w *kafka.Workspace, o kafka.Options) *Cluster {
 	o.Nodes = 3
 	c := &Cluster{Net: netns.New(t, 3)}
@@ -43,6 +45,14 @@ func Prepare(t *testing.T, w *kafka.Workspace, o kafka.Options) *Cluster {
 		require.NoError(t, n.Configure(listeners, "advertised.listeners=PLAINTEXT://"+n.Addr))
 	}
 	return c
+}
+
+// CreateTopics creates topics with three replicas, or with one on a single node.
+func (c *Cluster) CreateTopics(partitions int32, topics ...string) {
+	admin := c.Admin()
+	defer admin.Close()
+	created, err := admin.CreateTopics(c.T.Context(), partitions, int16(min(3, len(c.Nodes()))), nil, topics...)
+	require.NoError(c.T, errors.Join(err, created.Error()))
 }
 
 // Others returns all nodes but one.
@@ -85,19 +95,19 @@ func (c *Cluster) ActiveController() (active *kafka.Node) {
 // LeadAll makes a node the leader of all topics, and thus the only coordinator.
 func (c *Cluster) LeadAll(n *kafka.Node) {
 	others := c.Others(n)
-	c.arrange(fmt.Sprintf("node %d to lead everything", n.ID), func(kadm.PartitionDetail) []int32 {
+	c.Arrange(fmt.Sprintf("node %d to lead everything", n.ID), func(kadm.PartitionDetail) []int32 {
 		return []int32{n.ID, others[0].ID, others[1].ID}
 	})
 }
 
-// arrange reassigns each partition that is not led by the first of its wanted replicas, and elects that one.
-func (c *Cluster) arrange(what string, wanted func(kadm.PartitionDetail) []int32) {
+// Arrange reassigns each partition that lacks its wanted replicas or is not led by the first of them, and elects that one.
+func (c *Cluster) Arrange(what string, wanted func(kadm.PartitionDetail) []int32) {
 	admin := c.Admin()
 	defer admin.Close()
 	c.Await(what, func(ctx context.Context) error {
 		var moves kadm.AlterPartitionAssignmentsReq
 		c.AwaitInSync().EachPartition(func(p kadm.PartitionDetail) {
-			if replicas := wanted(p); p.Leader != replicas[0] {
+			if replicas := wanted(p); p.Leader != replicas[0] || !slices.Equal(p.Replicas, replicas) {
 				moves.Assign(p.Topic, p.Partition, replicas)
 			}
 		})

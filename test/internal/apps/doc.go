@@ -1,22 +1,33 @@
-// Package apps measures a fault where users feel it. It runs applications with the Java client, librdkafka and franz-go against
-// real nodes, and records when each gets its work done. The clients keep their default settings unless a test passes others,
-// and the brokers keep their default timeouts.
+// Package apps measures an event where users feel it. It runs applications with popular client libraries against real nodes, and records
+// when each gets its work done and what errors it sees. The clients keep their default settings unless a test passes others, and the
+// brokers keep their default timeouts.
 //
-// Each library has these applications, and each application has a client of its own:
+// Each application has a client of its own, and is of one of these kinds:
 //
-//	producer        sends a numbered record every 200 ms (600 ms in zones), without waiting for the previous one
-//	idempotent      does the same with enable.idempotence; only for librdkafka, where that is not the default
+//	producer        sends numbered records at its pace; Java, librdkafka and franz-go do not wait for the previous one
+//	idempotent      does the same with idempotence, in a library where that is not the default
+//	acks-all        does the same with acks=all, in kafka-go, whose default is not to wait for an answer
 //	transactions    commits one numbered record after another
-//	group           reads the topic Feed in a group, and commits what it has read
-//	consumer        reads that topic without a group
-//
-// The cluster has three combined nodes (Cluster), or is that of docs/deploy/zones.md (Zones). In the second, each library also has these:
-//
-//	rack-a, -b, -c  read Feed with that client.rack
+//	group           reads the topic Feed in a group; Java, librdkafka and franz-go also commit after each poll
+//	group-848       does the same with the consumer protocol of KIP-848
+//	consumer        reads the first partition of that topic without a group
 //	table           changes the compacted topic Table, whose leaders are in all zones. Transaction n sets the key NAME/n, and
 //	                deletes NAME/n-8 if n is odd. Every fifth one is aborted
 //	cache           reads Table with read_committed and a client.rack, and prints each record
 //
-// An application is named like java-producer, and so are its topic, group and transactional id. The programs in the folder clients
-// print that name and a number for each success. Feed has a writer with short timeouts, so that the readers' stalls are their own.
+// An application is named like java-producer, and so are its topic, group and transactional id. Feed has a writer with short timeouts,
+// so that the readers' stalls are their own. There are three sets of applications:
+//
+//	Start                    one of each common kind, on three combined nodes (run.go)
+//	Zones.StartApplications  those, the table, a cache and a consumer in each zone, on the cluster of docs/deploy/zones.md (zones.go)
+//	StartCrowd               many groups, because some faults hit one consumer in ten (crowd.go); Run.Harm counts what they have seen
+//
+// franz-go runs in the test's process. Each other library has a program in the folder clients, which starts an application for each line
+// of its input (Application.line). If APPS_CA names a certificate, it connects with TLS and logs in with PLAIN. It prints these lines:
+//
+//	done NAME NUMBER                        a record is acknowledged, a transaction has ended, or records were consumed
+//	read NAME PARTITION OFFSET              a member of a group has got a record
+//	row NAME PARTITION OFFSET KEY DELETED   a cache has got one
+//	error NAME TEXT                         the application has got an error, and goes on with its client
+//	crash NAME TEXT                         its client has given up, and starts over
 package apps

@@ -4,7 +4,9 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -15,17 +17,6 @@ import (
 	"github.com/kbroker/kbroker/test/internal/kit"
 )
 
-// pace returns the time between two records of an application. A cluster in zones has more nodes and applications on the same machine.
-func (r *Run) pace() time.Duration {
-	if len(r.caches) > 0 {
-		return 600 * time.Millisecond
-	}
-	return 200 * time.Millisecond
-}
-
-// FranzGo runs in the test's own process, and needs no installation.
-var FranzGo = Library{"franz", writers, runFranz}
-
 // numbered returns a record that does not fit into a small packet, even if it is compressed.
 func numbered(topic string, number int) *kgo.Record {
 	value := make([]byte, 2000)
@@ -33,57 +24,89 @@ func numbered(topic string, number int) *kgo.Record {
 	return &kgo.Record{Topic: topic, Key: []byte(strconv.Itoa(number)), Value: value}
 }
 
-func runFranz(ctx context.Context, bootstrap string, r *Run) error {
+func runFranz(ctx context.Context, r *Run, arrivals <-chan Application) error {
 	g, ctx := errgroup.WithContext(ctx)
-	repeat := func(name string, step func(cl *kgo.Client, name string, number int) error, opts ...kgo.Opt) {
-		g.Go(func() error {
-			cl, err := kgo.NewClient(append(opts, kit.Seeds(bootstrap), kgo.WithContext(ctx))...)
-			if err != nil {
-				return err
-			}
-			defer cl.Close()
-			for number := 0; loop.Sleep(ctx, r.pace(), nil); number++ {
-				if err := step(cl, name, number); err != nil {
-					r.note(fmt.Sprint(name, ": ", err))
-				}
-			}
-			return nil
-		})
+	forEach(ctx, arrivals, func(a Application) {
+		g.Go(func() error { return franzApplication{a, r}.run(ctx) })
+	})
+	return g.Wait()
+}
+
+type franzApplication struct {
+	Application
+	r *Run
+}
+
+func (a franzApplication) run(ctx context.Context) error {
+	switch a.Kind {
+	case "producer":
+		return a.repeat(ctx, a.produce)
+	case "transactions":
+		return a.runTransactions(ctx, commitNumbered)
+	case "table":
+		return a.runTransactions(ctx, changeTable)
+	case "consumer":
+		return a.repeat(ctx, a.poll, kgo.ConsumeTopics(a.Topic))
+	case "group":
+		return a.repeat(ctx, a.pollAndCommit, kgo.ConsumeTopics(a.Topic), kgo.ConsumerGroup(a.Group))
+	case "cache":
+		return a.repeat(ctx, a.fillCache, kgo.ConsumeTopics(a.Topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}
-	report := func(name string, number int, err error) error {
-		if err == nil {
-			r.succeeded(name, number)
-		}
+	return fmt.Errorf("franz-go has no application of the kind %s", a.Kind)
+}
+
+func (a franzApplication) newClient(opts ...kgo.Opt) (*kgo.Client, error) {
+	return kgo.NewClient(slices.Concat(opts, a.r.login.options(), []kgo.Opt{kit.Seeds(a.Bootstrap), kgo.Rack(a.Zone)})...)
+}
+
+// repeat takes one step after another with the same client.
+func (a franzApplication) repeat(ctx context.Context, step func(context.Context, *kgo.Client, int), opts ...kgo.Opt) error {
+	cl, err := a.newClient(append(opts, kgo.WithContext(ctx))...)
+	if err != nil {
 		return err
 	}
-	repeat("franz-producer", func(cl *kgo.Client, name string, number int) error {
-		cl.Produce(ctx, numbered(name, number), func(_ *kgo.Record, err error) { report(name, number, err) })
-		return nil
-	})
-	g.Go(func() error { return runTransactions(ctx, bootstrap, r, "franz-transactions", commitNumbered) })
-	poll := func(cl *kgo.Client, name string, number int) error {
-		return report(name, number, cl.PollFetches(ctx).Err())
+	defer cl.Close()
+	for number := 0; ctx.Err() == nil; number++ {
+		step(ctx, cl, number)
+		loop.Sleep(ctx, a.Pace, nil)
 	}
-	repeat("franz-consumer", poll, kgo.ConsumeTopics(Feed))
-	repeat("franz-group", func(cl *kgo.Client, name string, number int) error {
-		fetches := cl.PollFetches(ctx)
-		if fetches.NumRecords() == 0 {
-			return fetches.Err()
-		}
-		return report(name, number, cl.CommitRecords(ctx, fetches.Records()...))
-	}, kgo.ConsumeTopics(Feed), kgo.ConsumerGroup("franz-group"))
-	if cacheZone := r.cacheZone("franz"); cacheZone != "" {
-		for _, zone := range ZoneNames {
-			repeat("franz-rack-"+zone, poll, kgo.ConsumeTopics(Feed), kgo.Rack(zone))
-		}
-		g.Go(func() error { return runTransactions(ctx, bootstrap, r, "franz-table", changeTable) })
-		repeat("franz-cache", func(cl *kgo.Client, name string, _ int) error {
-			fetches := cl.PollFetches(ctx)
-			fetches.EachRecord(func(record *kgo.Record) { r.cached(name, rowOf(record)) })
-			return fetches.Err()
-		}, kgo.ConsumeTopics(Table), kgo.Rack(cacheZone), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	return nil
+}
+
+// report ignores the errors that the end of the run causes.
+func (a franzApplication) report(ctx context.Context, number int, err error) {
+	if err == nil {
+		a.r.succeeded(a.Name, number)
+	} else if ctx.Err() == nil {
+		a.r.failed(a.Name, Error, err.Error())
 	}
-	return g.Wait()
+}
+
+func (a franzApplication) produce(ctx context.Context, cl *kgo.Client, number int) {
+	cl.Produce(ctx, numbered(a.Topic, number), func(_ *kgo.Record, err error) { a.report(ctx, number, err) })
+}
+
+func (a franzApplication) poll(ctx context.Context, cl *kgo.Client, number int) {
+	a.report(ctx, number, cl.PollFetches(ctx).Err())
+}
+
+func (a franzApplication) pollAndCommit(ctx context.Context, cl *kgo.Client, number int) {
+	fetches := cl.PollFetches(ctx)
+	fetches.EachRecord(func(record *kgo.Record) { a.r.consumed(a.Name, record.Partition, record.Offset) })
+	if err := fetches.Err(); err != nil {
+		a.report(ctx, number, err)
+	}
+	if fetches.NumRecords() > 0 {
+		a.report(ctx, number, cl.CommitRecords(ctx, fetches.Records()...))
+	}
+}
+
+func (a franzApplication) fillCache(ctx context.Context, cl *kgo.Client, number int) {
+	fetches := cl.PollFetches(ctx)
+	fetches.EachRecord(func(record *kgo.Record) { a.r.cached(a.Name, rowOf(record)) })
+	if err := fetches.Err(); err != nil {
+		a.report(ctx, number, err)
+	}
 }
 
 // transaction runs one numbered transaction of an application.
@@ -102,20 +125,23 @@ func changeTable(ctx context.Context, cl *kgo.Client, name string, number int) e
 }
 
 // runTransactions starts over with a new producer after an error, which aborts the open transaction.
-func runTransactions(ctx context.Context, bootstrap string, r *Run, name string, do transaction) error {
+func (a franzApplication) runTransactions(ctx context.Context, do transaction) error {
 	for number := 0; ctx.Err() == nil; number++ {
-		cl, err := kgo.NewClient(kit.Seeds(bootstrap), kgo.TransactionalID(name))
+		cl, err := a.newClient(kgo.TransactionalID(a.Name))
 		if err != nil {
 			return err
 		}
 		closeClient := sync.OnceFunc(cl.Close)
 		stop := context.AfterFunc(ctx, closeClient) // Nothing else ends the wait for a record that has been sent.
-		for ; loop.Sleep(ctx, r.pace(), nil); number++ {
-			if err := do(ctx, cl, name, number); err != nil {
-				r.note(fmt.Sprint(name, ": ", err))
+		for ; loop.Sleep(ctx, a.Pace, nil); number++ {
+			err = do(ctx, cl, a.Name, number)
+			if err != nil {
 				break
 			}
-			r.succeeded(name, number)
+			a.r.succeeded(a.Name, number)
+		}
+		if ctx.Err() == nil {
+			a.r.failed(a.Name, Crash, err.Error())
 		}
 		stop()
 		closeClient()
@@ -134,20 +160,26 @@ func transact(ctx context.Context, cl *kgo.Client, end kgo.TransactionEndTry, re
 	return err
 }
 
-// feed writes the topic of the readers. It replaces its client after two seconds without an answer, and begins at the next broker.
-func feed(ctx context.Context, brokers []string, pace time.Duration) error {
+// writeFeed writes to the partitions of Feed in turn. It replaces its client after two seconds without an answer, and begins at the
+// next broker.
+func (r *Run) writeFeed(ctx context.Context) error {
+	brokers := strings.Split(r.c.Bootstrap(), ",")
 	for turn := 0; ctx.Err() == nil; turn++ {
-		cl, err := kgo.NewClient(kgo.SeedBrokers(brokers[turn%len(brokers)]), kgo.DisableIdempotentWrite(), kgo.DisableClientMetrics())
+		cl, err := kgo.NewClient(kgo.SeedBrokers(brokers[turn%len(brokers)]), kgo.DisableIdempotentWrite(), kgo.DisableClientMetrics(),
+			kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 		if err != nil {
 			return err
 		}
-		for err == nil && loop.Sleep(ctx, pace, nil) {
+		for err == nil && loop.Sleep(ctx, r.pace, nil) {
 			answered := make(chan error, 1)
 			cl.Produce(ctx, numbered(Feed, 0), func(_ *kgo.Record, err error) { answered <- err })
 			select {
 			case err = <-answered:
 			case <-time.After(2 * time.Second):
 				err = context.DeadlineExceeded
+			}
+			if err == nil {
+				r.succeeded(Feed, 0)
 			}
 		}
 		cl.Close()

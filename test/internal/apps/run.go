@@ -1,6 +1,7 @@
 package apps
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,6 +31,20 @@ type success struct {
 	number int
 }
 
+// reading is a record that a member of a group has got.
+type reading struct {
+	at        time.Time
+	partition int32
+	offset    int64
+}
+
+// failure is an error or a crash.
+type failure struct {
+	at   time.Time
+	kind HarmKind
+	text string
+}
+
 // Run is a set of running applications.
 type Run struct {
 	// Names lists the applications.
@@ -40,40 +55,82 @@ type Run struct {
 	c       *Cluster
 	cancel  context.CancelFunc
 	running sync.WaitGroup
+	// bootstrap and pace are for the applications that have none of their own.
+	bootstrap string
+	pace      time.Duration
+	// login is nil unless the applications use TLS and SASL.
+	login *Login
+	// arrivals takes the applications to their library, by its name.
+	arrivals map[string]chan Application
+	launched []launched
 	// caches has the cache of each library by the application's name. It is empty unless the cluster is in zones.
 	caches map[string]*cache
 	// javaSettings are for all Java clients, as key=value.
 	javaSettings []string
 
+	// The maps have the applications' names as keys.
 	mu        sync.Mutex
 	successes map[string][]success
+	readings  map[string][]reading
+	failures  map[string][]failure
 	notes     []string
+}
+
+type launched struct {
+	Application
+	at time.Time
 }
 
 // Start creates the topics on a leader, and returns once all applications work.
 func Start(c *Cluster, leader *kafka.Node, libraries ...Library) *Run {
-	r := newRun(c, libraries)
+	r, all := newRun(c), oneOfEachKind(libraries)
+	r.createTopics(1, all)
 	c.LeadAll(leader)
-	r.start(libraries)
+	r.start(libraries, all)
 	return r
 }
 
-// newRun names the applications and creates their topics.
-func newRun(c *Cluster, libraries []Library) *Run {
-	r := &Run{c: c, successes: map[string][]success{}}
+func newRun(c *Cluster) *Run {
+	return &Run{
+		c: c, bootstrap: c.Bootstrap(), pace: usualPace, arrivals: map[string]chan Application{},
+		successes: map[string][]success{}, readings: map[string][]reading{}, failures: map[string][]failure{},
+	}
+}
+
+func oneOfEachKind(libraries []Library) (all []Application) {
 	for _, l := range libraries {
 		for _, kind := range l.writers {
-			r.Writers = append(r.Writers, l.name+"-"+kind)
+			all = append(all, l.Writer(kind, kind))
 		}
-		for _, kind := range slices.Concat(l.writers, readers) {
-			r.Names = append(r.Names, l.name+"-"+kind)
-		}
+		all = append(all, l.Member("group", "group", Feed), l.other("consumer", "consumer", Feed))
 	}
-	r.createTopics()
-	return r
+	return all
 }
 
-func (r *Run) start(libraries []Library) {
+// createTopics creates Feed, the topics of the writers and those of the coordinators.
+func (r *Run) createTopics(feedPartitions int32, all []Application) {
+	admin := r.c.Admin()
+	defer admin.Close()
+	r.c.CreateTopics(feedPartitions, Feed)
+	r.c.CreateTopics(1, TopicsOf(all)...)
+	r.c.Await("the coordinators", func(ctx context.Context) error {
+		return errors.Join(admin.FindGroupCoordinators(ctx, "any").Error(), admin.FindTxnCoordinators(ctx, "any").Error())
+	})
+	r.c.AwaitInSync(append(TopicsOf(all), Feed)...)
+}
+
+// TopicsOf returns the topics of the writers among some applications.
+func TopicsOf(all []Application) (topics []string) {
+	for _, a := range all {
+		if a.isWriter() {
+			topics = append(topics, a.Topic)
+		}
+	}
+	return topics
+}
+
+// start runs the libraries' programs, and returns once their applications work.
+func (r *Run) start(libraries []Library, all []Application) {
 	c := r.c
 	ctx, cancel := context.WithCancel(c.T.Context())
 	r.cancel = cancel
@@ -83,27 +140,36 @@ func (r *Run) start(libraries []Library) {
 			c.T.Logf("the last messages of the clients:\n%s", strings.Join(r.notes, "\n"))
 		}
 	})
-	r.running.Go(func() { assert.NoError(c.T, feed(ctx, strings.Split(c.Bootstrap(), ","), r.pace())) })
+	r.running.Go(func() { assert.NoError(c.T, r.writeFeed(ctx)) })
 	for _, l := range libraries {
+		arrivals := make(chan Application, maxApplications)
+		r.arrivals[l.Name] = arrivals
 		r.running.Go(func() {
-			err := l.run(ctx, c.Bootstrap(), r)
+			err := l.run(ctx, r, arrivals)
 			if ctx.Err() == nil {
-				c.T.Errorf("the applications of %s have ended: %v", l.name, err)
+				c.T.Errorf("the applications of %s have ended: %v", l.Name, err)
 			}
 		})
 	}
+	r.Launch(all...)
 	r.AwaitWork()
 }
 
-func (r *Run) createTopics() {
-	admin, topics := r.c.Admin(), append([]string{Feed}, r.Writers...)
-	defer admin.Close()
-	_, err := admin.CreateTopics(r.c.T.Context(), 1, 3, nil, topics...)
-	require.NoError(r.c.T, err)
-	r.c.Await("the coordinators", func(ctx context.Context) error {
-		return errors.Join(admin.FindGroupCoordinators(ctx, "any").Error(), admin.FindTxnCoordinators(ctx, "any").Error())
-	})
-	r.c.AwaitInSync(topics...)
+// maxApplications is far more than one library gets, so Launch does not block if its program has ended.
+const maxApplications = 1000
+
+// Launch starts more applications. It neither creates their topics nor waits for them.
+func (r *Run) Launch(all ...Application) {
+	for _, a := range all {
+		a.Bootstrap = cmp.Or(a.Bootstrap, r.bootstrap)
+		a.Pace = cmp.Or(a.Pace, r.pace)
+		r.Names = append(r.Names, a.Name)
+		if a.isWriter() {
+			r.Writers = append(r.Writers, a.Name)
+		}
+		r.launched = append(r.launched, launched{a, time.Now()})
+		r.arrivals[a.Library] <- a
+	}
 }
 
 func (r *Run) stop() {
@@ -115,6 +181,19 @@ func (r *Run) succeeded(name string, number int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.successes[name] = append(r.successes[name], success{time.Now(), number})
+}
+
+func (r *Run) consumed(name string, partition int32, offset int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.readings[name] = append(r.readings[name], reading{time.Now(), partition, offset})
+}
+
+func (r *Run) failed(name string, kind HarmKind, text string) {
+	r.note(name + ": " + text)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.failures[name] = append(r.failures[name], failure{time.Now(), kind, text})
 }
 
 func (r *Run) successesOf(name string) []success {
@@ -130,11 +209,13 @@ func (r *Run) note(line string) {
 }
 
 // Named returns the applications of some kinds, such as "producer", of all libraries.
-func (r *Run) Named(kinds ...string) []string {
-	return slices.DeleteFunc(slices.Clone(r.Names), func(name string) bool {
-		_, kind, _ := strings.Cut(name, "-")
-		return !slices.Contains(kinds, kind)
-	})
+func (r *Run) Named(kinds ...string) (names []string) {
+	for _, a := range r.launched {
+		if slices.Contains(kinds, strings.TrimPrefix(a.Name, a.Library+"-")) {
+			names = append(names, a.Name)
+		}
+	}
+	return names
 }
 
 // WorkedSince returns an error unless each named application has had several successes since a time. One could have been under way.
@@ -184,19 +265,30 @@ func (r *Run) Verify() {
 	for _, topic := range r.Writers {
 		var copies map[string]int
 		r.c.Await("the acknowledged records of "+topic, func(context.Context) error { // The last marker may still be on its way.
-			copies = map[string]int{}
-			for _, record := range r.c.Read(topic, true) {
-				copies[string(record.Key)]++
-			}
-			for _, s := range r.successesOf(topic) {
-				if copies[strconv.Itoa(s.number)] == 0 {
-					return fmt.Errorf("record %d is lost", s.number)
-				}
-			}
-			return nil
+			copies = r.copiesIn(topic)
+			return r.findLost(topic, copies)
 		})
 		for number, n := range copies {
 			require.True(r.c.T, n == 1 || topic == notIdempotent, "%s has record %s %d times", topic, number, n)
 		}
 	}
+}
+
+// copiesIn counts the committed records of a topic by their keys.
+func (r *Run) copiesIn(topic string) map[string]int {
+	copies := map[string]int{}
+	for _, record := range r.c.Read(topic, true) {
+		copies[string(record.Key)]++
+	}
+	return copies
+}
+
+// findLost returns an error if a record that a writer has seen acknowledged has no copy.
+func (r *Run) findLost(writer string, copies map[string]int) error {
+	for _, s := range r.successesOf(writer) {
+		if copies[strconv.Itoa(s.number)] == 0 {
+			return fmt.Errorf("record %d is lost", s.number)
+		}
+	}
+	return nil
 }

@@ -35,8 +35,6 @@ func rowOf(r *kgo.Record) row { return row{r.Partition, r.Offset, string(r.Key),
 
 // cache is what a consumer has made of the table. It is safe for concurrent use.
 type cache struct {
-	zone string
-
 	mu sync.Mutex
 	// present has every key that was read, and is false for a deleted one.
 	present map[string]bool
@@ -45,8 +43,8 @@ type cache struct {
 	wrong error
 }
 
-func newCache(zone string) *cache {
-	return &cache{zone: zone, present: map[string]bool{}, next: map[int32]int64{}}
+func newCache() *cache {
+	return &cache{present: map[string]bool{}, next: map[int32]int64{}}
 }
 
 func (c *cache) apply(r row) {
@@ -86,14 +84,6 @@ func (c *cache) check(want map[string]bool) error {
 		}
 	}
 	return nil
-}
-
-// cacheZone returns the client.rack of a library's cache, or "" if it has none.
-func (r *Run) cacheZone(library string) string {
-	if c := r.caches[library+"-cache"]; c != nil {
-		return c.zone
-	}
-	return ""
 }
 
 func (r *Run) cached(name string, read row) {
@@ -139,7 +129,7 @@ func (r *Run) verifyTable() {
 			if err != nil {
 				return err
 			}
-			fresh := newCache(zone)
+			fresh := newCache()
 			for _, record := range records {
 				fresh.apply(rowOf(record))
 				if read := rowOf(record); read.key == deletedEarly && !read.deleted {

@@ -127,19 +127,26 @@ func (z *Zones) Outside(zone string) []*kafka.Node {
 // StartApplications returns once all applications work. Unless leaders is empty, that zone leads everything but the table.
 // All Java clients get javaSettings, which have the form key=value.
 func (z *Zones) StartApplications(leaders string, libraries []Library, javaSettings ...string) {
-	r := newRun(z.Cluster, libraries)
+	r, all := newRun(z.Cluster), oneOfEachKind(libraries)
+	r.pace = 3 * usualPace // This cluster has more nodes and applications on the same machine.
 	r.javaSettings = javaSettings
+	r.createTopics(1, all)
 	z.Run("topic create %s --partitions 9 --config cleanup.policy=compact --config segment.ms=10000 "+
 		"--config min.cleanable.dirty.ratio=0.01", Table)
 	r.caches = map[string]*cache{}
 	for i, l := range libraries {
-		r.caches[l.name+"-cache"] = newCache(ZoneNames[i])
-		for _, kind := range []string{"rack-a", "rack-b", "rack-c", "table", "cache"} {
-			r.Names = append(r.Names, l.name+"-"+kind)
+		for _, zone := range ZoneNames {
+			consumer := l.other("consumer", "rack-"+zone, Feed)
+			consumer.Zone = zone
+			all = append(all, consumer)
 		}
+		reader := l.other("cache", "cache", Table)
+		reader.Zone = ZoneNames[i]
+		r.caches[reader.Name] = newCache()
+		all = append(all, l.other("table", "table", Table), reader)
 	}
 	z.AwaitInSync(Table)
-	z.arrange("the leaders to be in their zone", func(p kadm.PartitionDetail) []int32 {
+	z.Arrange("the leaders to be in their zone", func(p kadm.PartitionDetail) []int32 {
 		first := slices.IndexFunc(p.Replicas, func(id int32) bool { return ZoneOf(id) == leaders })
 		if first < 0 || p.Topic == Table {
 			return p.Replicas
@@ -147,7 +154,7 @@ func (z *Zones) StartApplications(leaders string, libraries []Library, javaSetti
 		return slices.Concat(p.Replicas[first:], p.Replicas[:first])
 	})
 	z.Apps = r
-	r.start(libraries)
+	r.start(libraries, all)
 	r.AwaitCaches()
 }
 

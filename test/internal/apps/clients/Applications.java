@@ -1,3 +1,6 @@
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -5,85 +8,124 @@ import java.util.Map;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.ObjIntConsumer;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
-import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
-/**
- * The applications of the Java client, which ../doc.go describes. The arguments are the brokers' addresses, the zone of the
- * cache or nothing, the milliseconds between two records, and any settings for all clients, as key=value.
- */
+/** The applications of the Java client, which ../doc.go describes. The arguments are settings for all clients, as key=value. */
 public final class Applications {
+    private final String kind;
+    private final String name;
+    private final String topic;
+    private final String group;
     private final Duration pace;
-    private final String brokers;
-    private final Map<String, Object> commonSettings = new HashMap<>();
+    private final Map<String, Object> commonSettings;
+    private int nextNumber;
 
-    private Applications(String brokers, Duration pace) {
-        this.pace = pace;
-        this.brokers = brokers;
+    private Applications(String line, Map<String, Object> settings) {
+        String[] words = line.split(" ");
+        kind = words[0];
+        name = words[1];
+        topic = words[2];
+        group = words[3];
+        pace = Duration.ofMillis(Long.parseLong(words[6]));
+        commonSettings = new HashMap<>(settings);
+        commonSettings.put("client.rack", words[4].equals("-") ? "" : words[4]);
+        commonSettings.put("bootstrap.servers", words[5]);
     }
 
     public static void main(String[] args) {
-        Applications all = new Applications(args[0], Duration.ofMillis(Long.parseLong(args[2])));
-        for (String setting : List.of(args).subList(3, args.length)) {
+        Map<String, Object> settings = new HashMap<>(login(System.getenv("APPS_CA")));
+        for (String setting : args) {
             String[] keyAndValue = setting.split("=", 2);
-            all.commonSettings.put(keyAndValue[0], keyAndValue[1]);
+            settings.put(keyAndValue[0], keyAndValue[1]);
         }
-        new Thread(() -> all.produce("java-producer")).start();
-        new Thread(() -> all.transact("java-transactions", Applications::commitNumbered)).start();
-        new Thread(() -> all.consume("java-group", Map.of("group.id", "java-group"))).start();
-        if (!args[1].isEmpty()) {
-            for (String zone : List.of("a", "b", "c")) {
-                new Thread(() -> all.consume("java-rack-" + zone, Map.of("client.rack", zone))).start();
+        BufferedReader input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
+        input.lines().forEach(line -> new Thread(new Applications(line, settings)::keepRunning).start());
+        System.exit(0);
+    }
+
+    private static Map<String, Object> login(String authority) {
+        if (authority == null) {
+            return Map.of();
+        }
+        return Map.of(
+            "security.protocol", "SASL_SSL",
+            "ssl.truststore.type", "PEM",
+            "ssl.truststore.location", authority,
+            "sasl.mechanism", "PLAIN",
+            "sasl.jaas.config", "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"app\" password=\"app-secret\";");
+    }
+
+    private void keepRunning() {
+        while (true) {
+            try {
+                work();
+            } catch (RuntimeException e) {
+                say("crash", e);
             }
-            new Thread(() -> all.transact("java-table", Applications::changeTable)).start();
-            new Thread(() -> all.cache("java-cache", args[1])).start();
-        }
-        all.consume("java-consumer", Map.of());
-    }
-
-    private Map<String, Object> withBrokers(Map<String, Object> settings) {
-        Map<String, Object> all = new HashMap<>(settings);
-        all.putAll(commonSettings);
-        all.put("bootstrap.servers", brokers);
-        return all;
-    }
-
-    private KafkaProducer<String, String> producer(Map<String, Object> settings) {
-        return new KafkaProducer<>(withBrokers(settings), new StringSerializer(), new StringSerializer());
-    }
-
-    private static ProducerRecord<String, String> numbered(String topic, int number) {
-        return new ProducerRecord<>(topic, Integer.toString(number), "v".repeat(2000));
-    }
-
-    private static void report(String name, int number, Exception error) {
-        System.out.println(error == null ? "done " + name + " " + number : name + ": " + error);
-    }
-
-    private void produce(String name) {
-        KafkaProducer<String, String> producer = producer(Map.of());
-        for (int next = 0; ; next++) {
-            int number = next;
-            producer.send(numbered(name, number), (metadata, error) -> report(name, number, error));
             LockSupport.parkNanos(pace.toNanos());
         }
     }
 
-    private static void commitNumbered(KafkaProducer<String, String> producer, int number) {
-        producer.send(numbered("java-transactions", number));
+    private void work() {
+        switch (kind) {
+            case "producer" -> produce();
+            case "transactions" -> transact(this::commitNumbered);
+            case "table" -> transact(this::changeTable);
+            case "cache" -> cache();
+            case "consumer" -> consume(Map.of());
+            case "group" -> consume(Map.of("group.id", group));
+            case "group-848" -> consume(Map.of("group.id", group, "group.protocol", "consumer"));
+            default -> throw new IllegalArgumentException(kind);
+        }
+    }
+
+    private Map<String, Object> withCommonSettings(Map<String, Object> settings) {
+        Map<String, Object> all = new HashMap<>(settings);
+        all.putAll(commonSettings);
+        return all;
+    }
+
+    private KafkaProducer<String, String> producer(Map<String, Object> settings) {
+        return new KafkaProducer<>(withCommonSettings(settings), new StringSerializer(), new StringSerializer());
+    }
+
+    private KafkaConsumer<String, String> consumer(Map<String, Object> settings) {
+        return new KafkaConsumer<>(withCommonSettings(settings), new StringDeserializer(), new StringDeserializer());
+    }
+
+    private ProducerRecord<String, String> numbered(int number) {
+        return new ProducerRecord<>(topic, Integer.toString(number), "v".repeat(2000));
+    }
+
+    private void say(String word, Object text) {
+        System.out.println(word + " " + name + " " + text);
+    }
+
+    private void produce() {
+        KafkaProducer<String, String> producer = producer(Map.of());
+        while (true) {
+            int number = nextNumber++;
+            producer.send(numbered(number), (metadata, error) -> say(error == null ? "done" : "error", error == null ? number : error));
+            LockSupport.parkNanos(pace.toNanos());
+        }
+    }
+
+    private void commitNumbered(KafkaProducer<String, String> producer, int number) {
+        producer.send(numbered(number));
         producer.commitTransaction();
     }
 
-    private static void changeTable(KafkaProducer<String, String> producer, int number) {
-        producer.send(new ProducerRecord<>("table", "java-table/" + number, "v"));
+    private void changeTable(KafkaProducer<String, String> producer, int number) {
+        producer.send(new ProducerRecord<>(topic, name + "/" + number, "v"));
         if (number % 2 == 1) {
-            producer.send(new ProducerRecord<>("table", "java-table/" + (number - 8), null));
+            producer.send(new ProducerRecord<>(topic, name + "/" + (number - 8), null));
         }
         if (number % 5 == 4) {
             producer.flush();
@@ -93,57 +135,55 @@ public final class Applications {
         }
     }
 
-    /** Starts over with a new producer after an error, which aborts the open transaction. */
-    private void transact(String name, ObjIntConsumer<KafkaProducer<String, String>> writeAndEnd) {
-        for (int number = 0; ; number++) {
-            KafkaProducer<String, String> producer = producer(Map.of("transactional.id", name));
-            try {
-                producer.initTransactions();
-                for (; ; number++) {
-                    producer.beginTransaction();
-                    writeAndEnd.accept(producer, number);
-                    report(name, number, null);
-                    LockSupport.parkNanos(pace.toNanos());
-                }
-            } catch (KafkaException e) {
-                report(name, number, e);
-                producer.close(Duration.ZERO);
+    /** Ends at an error. The next producer then aborts the open transaction. */
+    private void transact(ObjIntConsumer<KafkaProducer<String, String>> writeAndEnd) {
+        KafkaProducer<String, String> producer = producer(Map.of("transactional.id", name));
+        try {
+            producer.initTransactions();
+            while (true) {
+                int number = nextNumber++;
+                producer.beginTransaction();
+                writeAndEnd.accept(producer, number);
+                say("done", number);
+                LockSupport.parkNanos(pace.toNanos());
             }
+        } finally {
+            producer.close(Duration.ZERO);
         }
     }
 
-    private void cache(String name, String zone) {
-        Map<String, Object> settings =
-            withBrokers(Map.of("client.rack", zone, "isolation.level", "read_committed", "auto.offset.reset", "earliest"));
-        KafkaConsumer<String, String> consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
-        consumer.assign(consumer.partitionsFor("table").stream().map(p -> new TopicPartition(p.topic(), p.partition())).toList());
+    private void cache() {
+        KafkaConsumer<String, String> consumer = consumer(Map.of("isolation.level", "read_committed", "auto.offset.reset", "earliest"));
+        consumer.assign(consumer.partitionsFor(topic).stream().map(p -> new TopicPartition(p.topic(), p.partition())).toList());
         while (true) {
             for (ConsumerRecord<String, String> r : consumer.poll(pace)) {
-                System.out.println("row " + name + " " + r.partition() + " " + r.offset() + " " + r.key() + " " + (r.value() == null));
+                say("row", r.partition() + " " + r.offset() + " " + r.key() + " " + (r.value() == null));
             }
         }
     }
 
-    private void consume(String name, Map<String, Object> ownSettings) {
-        boolean inGroup = ownSettings.containsKey("group.id");
-        Map<String, Object> settings = withBrokers(ownSettings);
-        KafkaConsumer<byte[], byte[]> consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
+    private void consume(Map<String, Object> settings) {
+        boolean inGroup = settings.containsKey("group.id");
+        KafkaConsumer<String, String> consumer = consumer(settings);
         if (inGroup) {
-            consumer.subscribe(List.of("feed"));
+            consumer.subscribe(List.of(topic));
         } else {
-            consumer.assign(List.of(new TopicPartition("feed", 0)));
+            consumer.assign(List.of(new TopicPartition(topic, 0)));
         }
-        for (int number = 0; ; number++) {
+        while (true) {
             try {
-                if (consumer.poll(pace).isEmpty()) {
+                ConsumerRecords<String, String> records = consumer.poll(pace);
+                if (records.isEmpty()) {
                     continue;
                 }
                 if (inGroup) {
+                    records.forEach(r -> say("read", r.partition() + " " + r.offset()));
                     consumer.commitSync();
                 }
-                report(name, number, null);
+                say("done", nextNumber++);
             } catch (KafkaException e) {
-                report(name, number, e);
+                say("error", e);
+                LockSupport.parkNanos(pace.toNanos());
             }
         }
     }

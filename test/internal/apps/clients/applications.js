@@ -1,0 +1,77 @@
+// What the Node.js programs share: the input and the output that ../doc.go describes.
+const { AsyncLocalStorage } = require('node:async_hooks');
+const { randomBytes } = require('node:crypto');
+const { readFileSync } = require('node:fs');
+const { createInterface } = require('node:readline');
+const { setTimeout: sleep } = require('node:timers/promises');
+
+const value = randomBytes(2000);
+const tls = process.env.APPS_CA && { ca: [readFileSync(process.env.APPS_CA)] };
+const credentials = { username: 'app', password: 'app-secret' };
+
+// describe includes the causes of an error, which tell more than "failed 4 times".
+function describe(error) {
+  const causes = [error.cause, ...(error.errors ?? [])].filter(Boolean).map(describe);
+  return [error.message ?? error, ...new Set(causes)].join(': ');
+}
+
+class Application {
+  #number = 0;
+
+  constructor(line) {
+    const [kind, name, topic, group, , bootstrap, pace] = line.split(' ');
+    Object.assign(this, { kind, name, topic, group, brokers: bootstrap.split(','), pace: Number(pace) });
+  }
+
+  say(word, ...fields) {
+    console.log([word, this.name, ...fields].join(' ').replaceAll('\n', ' '));
+  }
+
+  report(word, error) {
+    this.say(word, describe(error).slice(0, 500));
+  }
+
+  consumed(partition, offset) {
+    this.say('read', partition, offset);
+    this.say('done', offset);
+  }
+
+  // write passes one numbered record after another to send, until that throws.
+  async write(send) {
+    for (;;) {
+      const key = String(this.#number++);
+      await send({ key, value });
+      await sleep(this.pace);
+    }
+  }
+
+  // produce is write for an application that goes on after an error.
+  produce(send) {
+    return this.write((record) => send(record).then(() => this.say('done', record.key), (error) => this.report('error', error)));
+  }
+}
+
+async function keepRunning(work, app) {
+  for (;;) {
+    await work(app).catch((error) => app.report('crash', error));
+    await sleep(app.pace);
+  }
+}
+
+async function serve(kinds) {
+  // An error that a library throws outside of any call would end a real application's process.
+  const current = new AsyncLocalStorage();
+  process.on('uncaughtException', (error) => {
+    if (!current.getStore()) {
+      throw error;
+    }
+    current.getStore().report('crash', error);
+  });
+  for await (const line of createInterface({ input: process.stdin })) {
+    const app = new Application(line);
+    current.run(app, keepRunning, kinds[app.kind], app);
+  }
+  process.exit();
+}
+
+module.exports = { credentials, serve, tls };

@@ -1,0 +1,31 @@
+// The applications of @platformatic/kafka, which ../doc.go describes. The argument is the folder of the library.
+const { credentials, serve, tls } = require('./applications');
+
+const library = import(`${process.argv[2]}/dist/index.js`);
+
+function options(app) {
+  const login = tls ? { tls, sasl: { mechanism: 'PLAIN', ...credentials } } : {};
+  return { clientId: app.name, bootstrapBrokers: app.brokers, ...login };
+}
+
+async function produce(app) {
+  const { Producer } = await library;
+  const producer = new Producer({ ...options(app), idempotent: app.kind === 'idempotent' });
+  await app.produce(({ key, value }) => producer.send({ messages: [{ topic: app.topic, key: Buffer.from(key), value }] }));
+}
+
+// A stream that fails is over. The application then starts again where its group has committed.
+async function consume(app) {
+  const { Consumer } = await library;
+  const consumer = new Consumer({ ...options(app), groupId: app.group });
+  try {
+    for await (const message of await consumer.consume({ topics: [app.topic], mode: 'committed' })) {
+      app.consumed(message.partition, message.offset);
+    }
+    throw new Error('the stream has ended');
+  } finally {
+    consumer.close(true).catch(() => {});
+  }
+}
+
+serve({ producer: produce, idempotent: produce, group: consume });

@@ -1,0 +1,159 @@
+package ordinary
+
+import (
+	"flag"
+	"fmt"
+	"io"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/test/compat/kafka"
+	"github.com/kbroker/kbroker/test/internal/apps"
+	"github.com/kbroker/kbroker/test/internal/kit"
+	"github.com/kbroker/kbroker/test/mutate"
+)
+
+var (
+	maintenanceCases   = flag.String("maintenance", "", "compare kbroker and Apache Kafka in the events whose names match")
+	maintenanceClients = flag.String("maintenance.clients", "", "the libraries, separated by commas; by default all")
+)
+
+// contest takes the same applications through events on both brokers.
+type contest struct {
+	workspace *kafka.Workspace
+	binary    string
+	libraries []apps.Library
+}
+
+func newContest(t *testing.T, libraries ...string) *contest {
+	return &contest{workspace: kit.Workspace(t), binary: *kbroker, libraries: apps.Install(t, libraries...)}
+}
+
+// matchingEvents skips the test unless make maintenance runs it.
+func matchingEvents(t *testing.T) []maintenanceEvent {
+	if *maintenanceCases == "" {
+		t.Skip("make maintenance runs this test")
+	}
+	pattern, err := regexp.Compile(*maintenanceCases)
+	require.NoError(t, err)
+	events := slices.DeleteFunc(slices.Clone(maintenanceEvents), func(e maintenanceEvent) bool { return !pattern.MatchString(e.name) })
+	require.NotEmpty(t, events, "no event matches %q", *maintenanceCases)
+	return events
+}
+
+func TestMaintenance(t *testing.T) {
+	events, libraries := matchingEvents(t), apps.LibraryNames()
+	if *maintenanceClients != "" {
+		libraries = strings.Split(*maintenanceClients, ",")
+	}
+	c := newContest(t, libraries...)
+	summary := []string{"| Event | Harmed only on Kafka | Harmed on both | Harmed only on kbroker |", "|---|---|---|---|"}
+	for _, e := range events {
+		t.Run(e.name, func(t *testing.T) {
+			result := c.compare(t, e)
+			summary = append(summary, result.summary(e.name))
+			for _, library := range result.suspects() {
+				t.Errorf("%s is worse off on kbroker in %d rounds: %v", library, decisiveRounds, result[library].worse())
+			}
+		})
+	}
+	t.Logf("the first round of each event:\n%s", strings.Join(summary, "\n"))
+}
+
+// compare plays an event on both brokers, and repeats it for the libraries that look worse off on kbroker.
+func (c *contest) compare(t *testing.T, e maintenanceEvent) comparison {
+	result, libraries := comparison{}, c.libraries
+	for i := 1; i <= decisiveRounds && len(libraries) > 0; i++ {
+		own := c.play(t, e, kafka.KBroker, i, libraries)
+		if testing.Short() && i == 1 && isHarmless(own) {
+			t.Log("no application was harmed on kbroker, so Apache Kafka cannot be better, and does not run")
+			return result
+		}
+		kafkas := c.play(t, e, kafka.ApacheKafka, i, libraries)
+		played := comparison{}
+		for _, l := range libraries {
+			result[l.Name] = append(result[l.Name], round{own[l.Name], kafkas[l.Name]})
+			played[l.Name] = result[l.Name]
+		}
+		t.Logf("the writers and groups that were harmed, up to round %d:\n%s", i, played)
+		libraries = slices.DeleteFunc(slices.Clone(libraries), func(l apps.Library) bool { return !slices.Contains(result.suspects(), l.Name) })
+	}
+	return result
+}
+
+func isHarmless(all map[string]*apps.Harm) bool {
+	for _, h := range all {
+		if len(h.Victims) > 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// play ends the test if the event cannot be played, because a missing result must not count as a good one.
+func (c *contest) play(t *testing.T, e maintenanceEvent, software kafka.Software, round int, libraries []apps.Library) map[string]*apps.Harm {
+	o := kafka.Options{Software: software, Binary: c.binary}
+	if software == kafka.ApacheKafka {
+		var err error
+		o.JVM, err = c.workspace.QuickJVM(t.Context(), kafka.DefaultVersion)
+		require.NoError(t, err)
+	}
+	var harm map[string]*apps.Harm
+	passed := t.Run(fmt.Sprint(software, "-", round), func(t *testing.T) { harm = e.play(t, c.workspace, o, libraries) })
+	require.True(t, passed && harm != nil, "inconclusive: %s could not be played on %s", e.name, software)
+	return harm
+}
+
+// portFaults take the remedies of internal/node/ports.go out. Each names an event and a library that must then be worse off.
+var portFaults = []struct {
+	name, file     string
+	mutation       mutate.Mutation
+	event, library string
+	harm           apps.HarmKind
+}{
+	{"close-after-handover", "internal/node/ports.go", mutate.ConditionFalse, "rolling-restart", "kafkajs", apps.Crash},
+	{"close-with-last-answer", "internal/server/conn.go", mutate.ConditionFalse, "full-restart", "kafkajs", apps.Silence},
+	{"accept-while-starting", "internal/node/ports.go", returnAtOnce, "waiting-start", "sarama", apps.Pause},
+}
+
+var returnAtOnce = mutate.Mutation{Target: mutate.Statement, Format: "if %[2]s { return nil }; %[1]s"}
+
+func TestDeliberateFaultsOfPortsAreFound(t *testing.T) {
+	events, binary := matchingEvents(t), buildWithPortFaults(t)
+	for _, fault := range portFaults {
+		i := slices.IndexFunc(events, func(e maintenanceEvent) bool { return e.name == fault.event })
+		if i < 0 {
+			continue
+		}
+		t.Run(fault.name, func(t *testing.T) {
+			t.Setenv(mutate.Switch, fault.name)
+			c := newContest(t, fault.library)
+			c.binary = binary
+			assert.Contains(t, c.compare(t, events[i])[fault.library].worse(), fault.harm)
+		})
+	}
+}
+
+// buildWithPortFaults returns a kbroker in which mutate.Switch selects a fault.
+func buildWithPortFaults(t *testing.T) (binary string) {
+	root, err := kafka.ModuleRoot()
+	require.NoError(t, err)
+	sources := mutate.Sources{}
+	for _, fault := range portFaults {
+		require.Equal(t, 1, sources.Add(t, filepath.Join(root, fault.file), fault.name, fault.mutation), "lines marked with %s", fault.name)
+	}
+	dir := t.TempDir()
+	overlay, err := sources.Overlay(dir)
+	require.NoError(t, err)
+	binary = filepath.Join(dir, "kbroker")
+	build := kafka.Command(t.Context(), "go", "build", "-overlay", overlay, "-o", binary, "./cmd/kbroker")
+	build.Dir = root
+	require.NoError(t, kafka.Run(build, io.Discard))
+	return binary
+}

@@ -179,7 +179,7 @@ func New(o Options) (*Broker, error) {
 	b.registration = registration.New(registration.Options{
 		NodeID: o.NodeID, Controller: o.Controller, Config: b.Config, Logger: b.log, Loops: &b.loops, Dirs: o.Dirs,
 		ProbeDirs: b.store.ProbeDirs, MetadataOffset: func() int64 { return b.Image().Offset() },
-		LogEnd: b.logEnd, RecoveryProgress: b.store.RecoveryProgress, Confirmed: o.Lease.Confirmed,
+		LogEnd: b.logEnd, RecoveryProgress: b.store.RecoveryProgress, Accepted: o.Lease.HeartbeatAccepted,
 	})
 	b.isr = isr.Options{Self: o.NodeID, SelfEpoch: b.Epoch, Cluster: members{b}, Lag: o.Config.Replication.LagTimeMax, Base: time.Now()}
 	b.isr.Barred, b.isr.Slow = members{b}.barred, members{b}.slow

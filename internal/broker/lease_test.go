@@ -15,8 +15,8 @@ import (
 // The state of a replica may change between the append and the question whether the write has to wait.
 func TestOnlyALeaderThatIsAloneNeedsNoLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		lease := staleness.NewLease(&config.Config{})
-		lease.InTouch(time.Now())
+		lease := staleness.NewLease(&config.Config{}, metadata.Empty)
+		lease.Watched(true)
 		time.Sleep(time.Second)
 		waits := leaseWaits{b: &Broker{o: Options{NodeID: 1, Lease: lease}}}
 		mustWait := func(isr ...int32) bool {

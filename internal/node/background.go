@@ -55,9 +55,11 @@ func (n *Node) startBrokerBackground() {
 	neighbors := n.links.WatchBrokers(n.metadata.Subscribe, n.broker.Registration().Suspect, n.lease)
 	n.spawn(neighbors.Run)
 	guard := staleness.Options{
-		Config: n.o.Config, Controller: n.broker.Registration(), Image: n.broker.Image, Follow: n.links.FollowInMemory,
-		OthersStopped: neighbors.AllStopped, Clients: n.server, Logger: n.log.Named("broker"),
+		Outdated: n.broker.Registration().Outdated, Image: n.broker.Image, Follow: n.links.FollowInMemory,
+		Clients: n.server, Logger: n.log.Named("broker"),
 	}
+	n.problems.Add(n.staleness.Problems)
+	n.health.Brief.Add(n.staleness.Problems)
 	n.spawn(func(ctx context.Context) { n.staleness.Run(ctx, guard) })
 	for _, d := range n.disks.Logs {
 		n.spawn(d.WatchKept)

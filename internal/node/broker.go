@@ -56,7 +56,7 @@ func (n *Node) guardJournal() {
 
 func (n *Node) startBroker() error {
 	id := n.o.Config.Node.ID
-	n.staleness = staleness.NewGuard(id)
+	n.staleness = staleness.NewGuard(n.lease)
 	n.stateBudget = statebudget.New(debug.SetMemoryLimit(-1)) // A negative value only reads the limit.
 	plane, err := dataplane.New(dataplane.Options{Image: n.image, Peers: n.links, Broker: broker.Options{
 		NodeID: id, Config: n.o.Config, Settings: n.settings, Logger: n.log, Dirs: n.disks.Logs, Files: n.files,

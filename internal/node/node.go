@@ -221,7 +221,7 @@ func newNode(o Options, combined *config.Config) *Node {
 	n := &Node{o: o, log: o.Logger, combined: combined, failed: make(chan error, 1), process: model.NewUUID()}
 	n.progress = &health.Progress{NodeID: o.Config.Node.ID, Logger: n.log}
 	n.schemaMemory = memory.NewBudget(o.Config.SchemaRegistry.MaxParseBytes())
-	n.lease = staleness.NewLease(o.Config)
+	n.lease = staleness.NewLease(o.Config, n.image)
 	n.running, n.cancel = context.WithCancel(context.Background())
 	empty := metadata.Empty()
 	n.useImages(func() *metadata.Image { return empty })

@@ -27,6 +27,7 @@ func (d *drill) pausedLeader() {
 	d.createStream()
 	d.write()
 	for _, n := range d.nodes {
+		n.life.lease.Watched(true)
 		d.probe(n.life, map[*node]time.Duration{}, 0)
 	}
 	d.wait(d.between(time.Second, 3*time.Second))
@@ -90,7 +91,7 @@ func (d *drill) probe(l *life, answered map[*node]time.Duration, reported int) {
 		case n == l.node:
 		case n.life != nil && !n.life.stopped && !d.net.cut[n.id][l.node.id]:
 			answered[n] = d.now
-			l.lease.InTouch(time.Now())
+			l.lease.NeighborAnswered(n.id)
 		case d.now-answered[n] >= detectionTimeout:
 			silent = append(silent, private.Suspicion{Node: n.id, Epoch: d.image.Broker(n.id).Epoch})
 		}

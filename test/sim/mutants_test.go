@@ -173,7 +173,7 @@ var mutants = []mutant{
 	{"accept-copy", conditionFalse, "copied-disk", "an old copy of a disk takes the place of the original"},
 
 	{"ack-without-lease", conditionFalse, "paused-leader", "a leader that may have been replaced answers acks=1 at once"},
-	{"overlook-gap", conditionFalse, "paused-leader", "the first answer of a neighbor gives a leader its lease back"},
+	{"overlook-gap", conditionFalse, "paused-leader", "the first fetch of a follower gives a leader its lease back"},
 	{"forget-eviction", conditionFalse, "paused-leader", "a leader gets its lease back before it has read of its eviction"},
 	{"vouch-for-own-broker", conditionFalse, "paused-leader", "a controller that may have been replaced renews the lease of a broker"},
 

@@ -12,6 +12,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/internal/broker/staleness"
+	"github.com/kbroker/kbroker/internal/metadata"
 )
 
 const (
@@ -101,7 +102,7 @@ func newLife(n *node) *life {
 func (n *node) start() {
 	l := newLife(n)
 	if n.w.scenario.leases {
-		l.lease = staleness.NewLease(n.config())
+		l.lease = staleness.NewLease(n.config(), func() *metadata.Image { return l.control.quorum.Image() })
 	}
 	n.starts++
 	n.w.note(n, "starts")

@@ -8,6 +8,13 @@ var cluster = []entry{
 			" `node.id`.",
 	},
 	{
+		Code: "broker-out-of-contact",
+		Meaning: "A broker has lost contact with the other nodes and may have been replaced. Its writes with `acks=1` wait for the " +
+			"followers, and after `broker.session.timeout.ms` it sends producers away.",
+		Remedy: "Check that the other nodes run and can reach the broker.",
+		Page:   "understand/failover.md#writes-with-acks1",
+	},
+	{
 		Code:    "name-not-resolved",
 		Meaning: "A node has not been able to resolve the host name of another node for 15 seconds.",
 		Remedy: "If the other node is stopped, its name may return with it. Otherwise check the name, and the name servers in the " +

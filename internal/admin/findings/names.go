@@ -29,7 +29,7 @@ var namesByCode = []struct {
 	codes string
 }{
 	{0, `audit-log-lines-lost audit-log-unwritable broker-heartbeat-failing broker-isolated broker-not-checked broker-recovering
-		broker-slows-writes certificate-expired certificate-expiring certificate-reload-failed certificate-revoked clock-untrusted
+		broker-out-of-contact broker-slows-writes certificate-expired certificate-expiring certificate-reload-failed certificate-revoked clock-untrusted
 		config-overridden controller-clock-wrong controller-not-checked controller-not-in-quorum erased-lists-nearly-full
 		flush-interval-costly group-coordinator-full log-creation-stalled metadata-log-unwritable name-not-resolved node-certificate-expired
 		node-log-lines-lost node-log-unwritable node-stopping producer-limit-reached protection-not-applied revocation-check-incomplete

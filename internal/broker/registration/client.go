@@ -41,9 +41,9 @@ type Options struct {
 	LogEnd func(private.LogEndQuery) (end private.LogEnd, ok bool)
 	// RecoveryProgress describes a long recovery of the logs, or returns "". It must not block, and may be nil.
 	RecoveryProgress func() string
-	// Confirmed gets the time at which a heartbeat was sent, if the answer says that the broker serves and knows of its last eviction. It
-	// must not block, and may be nil.
-	Confirmed func(sent time.Time)
+	// Accepted gets the time at which an accepted heartbeat was sent. It is confirmed if the answer says that the broker serves and knows
+	// of its last eviction. Accepted must not block, and may be nil.
+	Accepted func(sent time.Time, confirmed bool)
 }
 
 // Client talks to the controller for one broker process. It is safe for concurrent use.
@@ -59,8 +59,6 @@ type Client struct {
 	// failure is the error of the last registration or heartbeat, or nil. waits knows since when they fail.
 	failure atomic.Pointer[string]
 	waits   waits.Set
-	// accepted counts the heartbeats that have succeeded.
-	accepted atomic.Int64
 	// renewed is when the last accepted registration or heartbeat was sent, or nil.
 	renewed atomic.Pointer[time.Time]
 

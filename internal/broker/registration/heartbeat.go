@@ -61,7 +61,6 @@ func (c *Client) HeartbeatLoop(ctx context.Context) error {
 		cancel()
 		switch {
 		case err == nil:
-			c.accepted.Add(1)
 			c.dirFailures.reported(failures)
 		case ctx.Err() != nil:
 		case c.mustRegisterAgain(err):
@@ -77,9 +76,6 @@ func (c *Client) HeartbeatLoop(ctx context.Context) error {
 	}
 	return nil
 }
-
-// AcceptedHeartbeats returns how many heartbeats of HeartbeatLoop a controller has accepted.
-func (c *Client) AcceptedHeartbeats() int64 { return c.accepted.Load() }
 
 // HeartbeatNow makes HeartbeatLoop send the next heartbeat at once. It does not block.
 func (c *Client) HeartbeatNow() { c.heartbeatHint.Wake() }
@@ -147,8 +143,8 @@ func (c *Client) heartbeat(ctx context.Context) (*kmsg.BrokerHeartbeatResponse, 
 	c.diskFaults.answered(resp)
 	err = kerr.ErrorForCode(resp.ErrorCode)
 	c.noteOutcome(sent, err)
-	if err == nil && resp.IsCaughtUp && !resp.IsFenced && c.o.Confirmed != nil {
-		c.o.Confirmed(sent)
+	if err == nil && c.o.Accepted != nil {
+		c.o.Accepted(sent, resp.IsCaughtUp && !resp.IsFenced)
 	}
 	return resp, err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"go.uber.org/zap"
 
@@ -20,7 +21,7 @@ type detour struct {
 	running sync.WaitGroup
 }
 
-func (d *detour) start(ctx context.Context, o *Options) {
+func (d *detour) start(ctx context.Context, o *Options, retry time.Duration) {
 	if d.cancel != nil {
 		return
 	}
@@ -30,7 +31,7 @@ func (d *detour) start(ctx context.Context, o *Options) {
 			if err := o.Follow(ctx, d.image.Store); err != nil && ctx.Err() == nil {
 				o.Logger.Warn("this broker cannot tell its clients of the new leaders", zap.Error(err))
 			}
-			loop.Sleep(ctx, o.Config.Controller.SessionTimeout, nil)
+			loop.Sleep(ctx, retry, nil)
 		}
 	})
 }

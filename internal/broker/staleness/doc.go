@@ -14,13 +14,13 @@
 //	    For the same reason, a broker that is cut off refuses no partition whose in-sync followers all fetch from it.
 //	staleness.O2  A broker that is cut off keeps serving consumers and their groups, because it may be the last one that runs.
 //	    The server only resets the connection of a consumer that gets no more records.
-//	staleness.O3  One answered heartbeat or one fetch of a follower shows that the broker is not cut off. If another rack has an
-//	    unfenced broker, the follower must be in another rack, because a whole rack can be cut off.
+//	staleness.O3  Contact is an accepted heartbeat, a fetch of a follower, or the sight of all neighbors having stopped. If another rack has
+//	    an unfenced broker, the follower must be in another rack, because a whole rack can be cut off. Only the Lease judges that.
 //	staleness.O4  Time in which the process did not run sends no client away. It does count against the lease.
 //	staleness.O5  A write is refused only before its append. One that is under way loses its connection and gets no answer, so its
 //	    producer knows that the outcome is open.
 //	staleness.O6  Nothing here takes a lock of a replica, which a write to a hanging disk may hold.
-//	staleness.O7  A leader acknowledges a write that is not committed only while it holds its lease. Contact keeps the lease: with its
-//	    neighbors, which needs no controller, or with a controller that knows that it still leads. After a gap, such a controller must
-//	    confirm that the broker has missed no eviction, or the contact must last for a session timeout.
+//	staleness.O7  A leader acknowledges a write that is not committed only while it holds its lease. Contact keeps the lease, and so does
+//	    the answer of a neighbor. After a gap, a controller that knows that it still leads must confirm that the broker has missed no
+//	    eviction, or a follower must go on fetching. So writes wait for about a session at most: contact ends the gap, or the Guard refuses them.
 package staleness

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 
-	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -23,45 +23,28 @@ type Clients interface {
 	SendProducersAway()
 }
 
-// Controller is what the broker's heartbeats have shown.
-type Controller interface {
-	// Outdated reports whether a faulty disk or network keeps the broker from applying metadata that other brokers have.
-	Outdated() bool
-	// AcceptedHeartbeats counts the heartbeats that a controller has accepted.
-	AcceptedHeartbeats() int64
-}
-
 // Options are the dependencies of Run. All are required, and none may wait for a disk.
 type Options struct {
-	Config     *config.Config
-	Controller Controller
+	// Outdated reports whether a faulty disk or network keeps the broker from applying metadata that other brokers have.
+	Outdated func() bool
 	// Image returns the metadata that the broker has applied.
 	Image func() *metadata.Image
 	// Follow passes on the controllers' images until ctx ends.
-	Follow func(ctx context.Context, publish func(*metadata.Image)) error
-	// OthersStopped reports whether the processes of the other brokers are known to have ended.
-	OthersStopped func() bool
-	Clients       Clients
-	Logger        *zap.Logger
+	Follow  func(ctx context.Context, publish func(*metadata.Image)) error
+	Clients Clients
+	Logger  *zap.Logger
 }
 
 // Guard refuses the requests that another broker may have to serve. It is safe for concurrent use. A nil Guard refuses nothing.
 type Guard struct {
-	self      int32
-	state     atomic.Int32
-	followers followers
-	detour    detour
+	self   int32
+	state  atomic.Int32
+	lease  *Lease
+	detour detour
 }
 
 // NewGuard returns the Guard of a broker. It refuses nothing until Run.
-func NewGuard(self int32) *Guard { return &Guard{self: self} }
-
-// FollowerFetched records a follower's request.
-func (g *Guard) FollowerFetched(id int32) {
-	if g != nil {
-		g.followers.noteFetch(id)
-	}
-}
+func NewGuard(lease *Lease) *Guard { return &Guard{self: lease.config.Node.ID, lease: lease} }
 
 var (
 	errOutdated = fmt.Errorf("this broker gets no metadata because of a faulty disk or network, so ask another one: %w", kerr.NotLeaderForPartition)
@@ -107,7 +90,21 @@ func (g *Guard) MayHaveNewLeader(p *metadata.Partition) bool {
 	if p.Leader != g.self {
 		return len(p.ISR) > 1
 	}
-	return slices.ContainsFunc(p.ISR, func(id int32) bool { return id != g.self && g.followers.isSilent(id) })
+	return slices.ContainsFunc(p.ISR, func(id int32) bool {
+		return id != g.self && time.Since(g.lease.base)-time.Duration(g.lease.follower(id).fetched.Load()) >= g.patience()
+	})
+}
+
+// patience is how long the broker may hear nothing.
+func (g *Guard) patience() time.Duration {
+	return max(g.lease.config.Controller.SessionTimeout, 2*g.lease.config.Replication.FetchWaitMax)
+}
+
+func rackOf(img *metadata.Image, id int32) string {
+	if b := img.Broker(id); b != nil {
+		return b.Rack
+	}
+	return ""
 }
 
 // namesReplaceableLeader reports whether the broker leads a partition that another replica could have taken over. A leader in its rack
@@ -130,12 +127,11 @@ func (g *Guard) namesReplaceableLeader(img *metadata.Image) bool {
 
 // Run keeps the Guard up to date until ctx ends.
 func (g *Guard) Run(ctx context.Context, o Options) {
-	session := o.Config.Controller.SessionTimeout
-	interval := max(minSampleInterval, o.Config.Controller.HeartbeatInterval/4)
-	j := judge{interval: interval, patience: max(session, 2*o.Config.Replication.FetchWaitMax), repeat: session}
-	replaceable := func() bool { return !o.OthersStopped() && g.namesReplaceableLeader(o.Image()) }
+	session := g.lease.config.Controller.SessionTimeout
+	interval := max(minSampleInterval, g.lease.config.Controller.HeartbeatInterval/4)
+	j := judge{interval: interval, patience: g.patience(), repeat: session}
+	replaceable := func() bool { return g.namesReplaceableLeader(o.Image()) }
 	defer g.detour.stop()
-	var heartbeats int64
 	for {
 		pause := interval
 		if o.Image().BrokerCount() < 2 {
@@ -144,17 +140,13 @@ func (g *Guard) Run(ctx context.Context, o Options) {
 		if !loop.Sleep(ctx, pause, nil) {
 			return
 		}
-		before := heartbeats
-		heartbeats = o.Controller.AcceptedHeartbeats()
-		img := o.Image()
-		heard := g.followers.sample(img, rackOf(img, g.self), interval, j.patience) || heartbeats > before
-		behind := o.Controller.Outdated()
+		behind := o.Outdated()
 		if behind {
-			g.detour.start(ctx, &o)
+			g.detour.start(ctx, &o, session)
 		} else {
 			g.detour.stop()
 		}
-		disconnect := j.sample(heard, behind, replaceable)
+		disconnect := j.sample(g.lease.heard.Swap(false), behind, g.lease.missed.Swap(false), replaceable)
 		g.publish(j.state, o.Logger)
 		switch {
 		case disconnect && j.state == cutOff:
@@ -165,17 +157,30 @@ func (g *Guard) Run(ctx context.Context, o Options) {
 	}
 }
 
+const contactRemedy = "; check that the other nodes run and can reach it"
+
+// conduct says what a broker does in each state.
+var conduct = map[state]string{
+	outdated: "sends its clients to other brokers, because a faulty disk or network keeps its metadata outdated",
+	cutOff:   "sends its clients to other brokers, because it is cut off from the controllers and from followers" + contactRemedy,
+	waiting:  "makes writes with acks=1 wait for its followers, because it has lost contact and may have been replaced" + contactRemedy,
+}
+
 func (g *Guard) publish(s state, log *zap.Logger) {
-	if state(g.state.Swap(int32(s))) == s {
-		return
+	switch {
+	case state(g.state.Swap(int32(s))) == s:
+	case s == current:
+		log.Info("this broker no longer sends its clients to other brokers or makes their writes wait")
+	default:
+		log.Warn("this broker " + conduct[s])
 	}
-	switch s {
-	case outdated:
-		log.Warn("this broker sends its clients to other brokers, because a faulty disk or network keeps its metadata outdated")
-	case cutOff:
-		log.Warn("this broker sends its clients to other brokers, because it is cut off from the controllers and from followers; " +
-			"check that the other nodes run and can reach it")
-	case current:
-		log.Info("this broker no longer sends its clients to other brokers")
+}
+
+// Problems reports a lack of contact that holds up writes, for kbroker health.
+func (g *Guard) Problems() []model.Problem {
+	s := state(g.state.Load())
+	if s != waiting && s != cutOff {
+		return nil
 	}
+	return []model.Problem{{Code: "broker-out-of-contact", Warning: true, Check: "brokers", Message: fmt.Sprint("broker ", g.self, " ", conduct[s])}}
 }

@@ -14,6 +14,7 @@ type state int32
 
 const (
 	current state = iota
+	waiting
 	cutOff
 	outdated
 )
@@ -33,9 +34,9 @@ type judge struct {
 	samplesBehind   int
 }
 
-// sample updates the state, and reports whether clients are to be disconnected now. heard is set if a controller or a follower was
-// heard since the last sample, and behind if the controller has called the metadata outdated.
-func (j *judge) sample(heard, behind bool, replaceable func() bool) (disconnect bool) {
+// sample updates the state, and reports whether clients are to be disconnected now. heard is set if there was contact since the
+// last sample, behind if the controller has called the metadata outdated, and missed if writes wait for the lease.
+func (j *judge) sample(heard, behind, missed bool, replaceable func() bool) (disconnect bool) {
 	j.silence += j.interval
 	if heard {
 		j.silence = 0
@@ -50,6 +51,8 @@ func (j *judge) sample(heard, behind bool, replaceable func() bool) (disconnect 
 		j.state = outdated
 	case j.silence >= j.patience && replaceable():
 		j.state = cutOff
+	case missed:
+		j.state = waiting
 	default:
 		j.state = current
 	}
@@ -57,7 +60,7 @@ func (j *judge) sample(heard, behind bool, replaceable func() bool) (disconnect 
 	if j.state == cutOff {
 		return before != cutOff // Later writes are refused, so none waits.
 	}
-	if j.state == current || j.untilDisconnect > 0 {
+	if j.state != outdated || j.untilDisconnect > 0 {
 		return false
 	}
 	j.untilDisconnect = j.repeat

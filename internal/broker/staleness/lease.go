@@ -7,28 +7,37 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/metadata"
 )
 
-// Lease is the time in which failure detection cannot have replaced this broker for its silence (staleness.O7). It is safe for
-// concurrent use. A nil Lease is always held, and may be told of heartbeats.
+// Lease judges whether the broker is in contact with its cluster (staleness.O3). It is held while failure detection cannot have replaced
+// the broker for its silence (staleness.O7). It is safe for concurrent use. A nil Lease is always held, and may be told of heartbeats.
 //
 // Say that a broker is frozen for five seconds. The controller has given its partitions to others, and the broker wakes up with old
 // metadata and with writes waiting in its sockets. Whatever it reads first, its last contact is older than the term, so it knows of the gap.
 type Lease struct {
+	config *config.Config
+	image  func() *metadata.Image
 	// term is how long a contact counts. The probes of a neighbor are a quarter of the timeout apart, so it reports a silence of three
-	// quarters at the earliest.
+	// quarters at the earliest. All other times count from base.
 	term time.Duration
-	// proofAge is how old the knowledge of a controller that confirms a heartbeat may be.
-	proofAge time.Duration
-	// probation is how long a new contact must last if no controller confirms it, as when the quorum is lost.
-	probation time.Duration
-	base      time.Time
+	base time.Time
 
-	// The lease is held between these times since base. A writer holds mu, and stores from first.
-	mu          sync.Mutex
-	from, until atomic.Int64
-	// resumed is when the contact after the last gap began.
-	resumed time.Duration
+	// heard is set by a contact and missed by a write that has to wait. The Guard resets them.
+	heard, missed atomic.Bool
+	// followers maps the id of a broker to its *follower.
+	followers sync.Map
+	// until is the end of the lease. A writer holds mu.
+	until atomic.Int64
+	mu    sync.Mutex
+	// answered is the time of the last answer of a neighbor.
+	answered time.Duration
+}
+
+type follower struct {
+	fetched atomic.Int64
+	// believed is when its fetches can end the present gap. It belongs to Lease.mu.
+	believed time.Duration
 }
 
 // unwatched is the end of the lease of a broker without neighbors, which nobody can report.
@@ -39,8 +48,8 @@ const unwatched = math.MaxInt64
 func MaxProofAge(c *config.Config) time.Duration { return c.FailureDetection.Timeout / 4 }
 
 // NewLease returns the Lease of a broker that nobody watches yet.
-func NewLease(c *config.Config) *Lease {
-	l := &Lease{term: c.FailureDetection.Timeout / 2, proofAge: MaxProofAge(c), probation: c.Controller.SessionTimeout, base: time.Now()}
+func NewLease(c *config.Config, image func() *metadata.Image) *Lease {
+	l := &Lease{config: c, image: image, term: c.FailureDetection.Timeout / 2, base: time.Now()}
 	l.until.Store(unwatched)
 	return l
 }
@@ -51,52 +60,106 @@ func (l *Lease) Held() bool {
 		return true
 	}
 	until := l.until.Load()
-	if until == unwatched {
-		return true
-	}
-	now := int64(time.Since(l.base))
-	return now < until && now >= l.from.Load()
+	return until == unwatched || int64(time.Since(l.base)) < until
 }
 
-// Unwatched records that the broker has no neighbors, until the next call of InTouch. That brings back no lease that has lapsed, because
-// a broker also loses its neighbors when it reads of its eviction, a moment before its replicas stop leading.
-func (l *Lease) Unwatched() {
+// Missed records that a write waits for the lease.
+func (l *Lease) Missed() { l.missed.Store(true) }
+
+// Watched records whether the broker has neighbors. That brings back no lease that has lapsed, because a broker also loses its neighbors
+// when it reads of its eviction, a moment before its replicas stop leading.
+func (l *Lease) Watched(watched bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.Held() {
+	if watched {
+		l.until.CompareAndSwap(unwatched, int64(time.Since(l.base)+l.term))
+	} else if l.Held() {
 		l.until.Store(unwatched)
 	}
 }
 
-// InTouch records a time at which so many neighbors were in contact that the rest are too few to get the broker evicted.
-func (l *Lease) InTouch(at time.Time) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.until.Load() == unwatched {
-		l.until.Store(int64(time.Since(l.base) + l.term))
+// NeighborAnswered keeps a lease that is held, as during the election of a controller. A neighbor also answers a broker that was replaced.
+// One in the same rack counts only if the failure of a single rack would leave no other neighbor.
+func (l *Lease) NeighborAnswered(id int32) {
+	if sameRack, otherRacks := l.place(id); !sameRack || otherRacks < 2 {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.answered = time.Since(l.base)
+		l.extendLocked(0)
 	}
-	l.extendLocked(at.Sub(l.base))
 }
 
-// Confirmed records a heartbeat that was sent at a time, and whose answer says that the broker has missed no eviction.
-func (l *Lease) Confirmed(sent time.Time) {
+// HeartbeatAccepted records a heartbeat that was sent at a time. It is confirmed if the answer says that the broker has missed no eviction.
+func (l *Lease) HeartbeatAccepted(sent time.Time, confirmed bool) {
 	if l == nil {
+		return
+	}
+	l.heard.Store(true)
+	if confirmed {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.extendLocked(sent.Sub(l.base) - MaxProofAge(l.config) + l.term)
+	}
+}
+
+// FollowerFetched records a follower's request. staysAfterEviction reports whether it follows a partition that an evicted leader keeps.
+//
+// It ends a gap only if the follower goes on fetching. Its first request may have waited in a socket, and it needs a moment to read of an
+// eviction. If it would fetch on even then, the gap lasts until the session of an evicted broker would have ended.
+func (l *Lease) FollowerFetched(id int32, staysAfterEviction func(follower int32) bool) {
+	if l == nil || l.image().Broker(id) == nil {
+		return
+	}
+	f, now := l.follower(id), time.Since(l.base)
+	silence := now - time.Duration(f.fetched.Load())
+	if silence < l.term/8 { // This spares most fetches the rest.
 		return
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	at := sent.Sub(l.base) - l.proofAge
-	l.extendLocked(at)
-	if at+l.term >= l.resumed { // A heartbeat from before the gap says nothing about it.
-		l.from.Store(0)
+	f.fetched.Store(int64(now))
+	if sameRack, otherRacks := l.place(id); sameRack && otherRacks > 0 && id != l.config.Node.ID {
+		return
+	}
+	l.heard.Store(true)
+	if silence >= l.term && !l.Held() { // mutant: overlook-gap
+		f.believed = now + l.term/2
+		if staysAfterEviction(id) {
+			f.believed = now + l.config.Controller.SessionTimeout
+		}
+	}
+	if l.Held() || now >= f.believed {
+		l.extendLocked(now + l.term)
 	}
 }
 
-func (l *Lease) extendLocked(contact time.Duration) {
-	until := time.Duration(l.until.Load())
-	if contact > until { // mutant: overlook-gap
-		l.resumed = contact
-		l.from.Store(int64(contact + l.probation))
+// AllStopped records that the processes of all neighbors were seen to end. They report nobody, so the broker follows itself.
+func (l *Lease) AllStopped() { l.FollowerFetched(l.config.Node.ID, func(int32) bool { return false }) }
+
+func (l *Lease) extendLocked(until time.Duration) {
+	l.until.Store(max(l.until.Load(), int64(until)))
+	if l.Held() {
+		l.until.Store(max(l.until.Load(), int64(l.answered+l.term)))
 	}
-	l.until.Store(int64(max(until, contact+l.term)))
+}
+
+func (l *Lease) follower(id int32) *follower {
+	f, known := l.followers.Load(id)
+	if !known {
+		f, _ = l.followers.LoadOrStore(id, &follower{})
+	}
+	return f.(*follower)
+}
+
+// place reports whether a broker is in this one's rack, and counts the other racks. A fenced broker can take nothing over. It may have been
+// switched off for good, so it makes no rack.
+func (l *Lease) place(id int32) (sameRack bool, otherRacks int) {
+	img, others := l.image(), map[string]bool{}
+	own := rackOf(img, l.config.Node.ID)
+	for b := range img.Brokers() {
+		if b.Rack != own && !b.Fenced {
+			others[b.Rack] = true
+		}
+	}
+	return rackOf(img, id) == own, len(others)
 }

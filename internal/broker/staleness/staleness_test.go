@@ -2,6 +2,8 @@ package staleness
 
 import (
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -9,8 +11,8 @@ import (
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
-// A sample is h if somebody was heard, b if the broker is behind, and a dot for silence. The result is c for cut off and o for
-// outdated, in upper case if clients are disconnected.
+// A sample is h if somebody was heard, b if the broker is behind, m if writes wait in silence, and a dot for silence. The result is w
+// for waiting, c for cut off and o for outdated, in upper case if clients are disconnected.
 func TestJudge(t *testing.T) {
 	for name, tc := range map[string]struct {
 		samples, want string
@@ -20,15 +22,16 @@ func TestJudge(t *testing.T) {
 		"cut off twice":         {samples: "h...h....h", want: "---C---Cc-"},
 		"short silences":        {samples: "h..h..h..h", want: "----------"},
 		"the last running node": {samples: "h.........", want: "----------", last: true},
+		"writes wait":           {samples: "h.mmmh.mh", want: "--wCc--w-"},
 		"outdated":              {samples: "hbbbbbbbhh", want: "---OoooO--"},
 		"behind for moments":    {samples: "hbhbhbhbhb", want: "----------"},
 	} {
 		j := judge{interval: minSampleInterval, patience: 3 * minSampleInterval, repeat: 4 * minSampleInterval}
 		var got []byte
 		for _, s := range tc.samples {
-			letters := "-co"
-			if j.sample(s != '.', s == 'b', func() bool { return !tc.last }) {
-				letters = "!CO"
+			letters := "-wco"
+			if j.sample(s == 'h' || s == 'b', s == 'b', s == 'm', func() bool { return !tc.last }) {
+				letters = "!!CO"
 			}
 			got = append(got, letters[j.state])
 		}
@@ -37,9 +40,10 @@ func TestJudge(t *testing.T) {
 }
 
 func TestGuardRefusesOnlyWhatAnotherBrokerMayServe(t *testing.T) {
-	shared, alone := &metadata.Partition{Leader: 1, ISR: []int32{1, 2}}, &metadata.Partition{Leader: 1, ISR: []int32{1}}
-	for s, want := range map[state]struct{ write, read error }{current: {}, cutOff: {errCutOff, nil}, outdated: {errOutdated, errOutdated}} {
-		g := NewGuard(1)
+	shared, alone := &metadata.Partition{ISR: []int32{0, 1}}, &metadata.Partition{ISR: []int32{0}}
+	for s, want := range map[state]struct{ write, read error }{current: {}, waiting: {}, cutOff: {errCutOff, nil}, outdated: {errOutdated, errOutdated}} {
+		g := NewGuard(newTestLease(t, "--"))
+		g.lease.base = time.Now().Add(-time.Hour)
 		g.state.Store(int32(s))
 		require.Equal(t, want.write, g.CheckWrite(shared))
 		require.Equal(t, want.read, g.CheckRead(shared))
@@ -50,39 +54,17 @@ func TestGuardRefusesOnlyWhatAnotherBrokerMayServe(t *testing.T) {
 	}
 }
 
-func TestOnlyFollowersInOtherRacksShowContact(t *testing.T) {
-	for racks, want := range map[[3]string]bool{{"", "", ""}: true, {"a", "a", "a"}: true, {"a", "b", "c"}: true, {"a", "a", "b"}: false} {
-		var records []metadata.Record
-		for id, rack := range racks {
-			records = append(records, &metadata.RegisterBrokerRecord{ID: int32(id), Epoch: int64(id + 1), Rack: rack})
-		}
-		img, _, err := metadata.Empty().Apply(records)
-		require.NoError(t, err)
-		g := NewGuard(0)
+func TestCutOffBrokerTakesWritesWhoseFollowersAllFetch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newTestLease(t, "aab")
+		g := NewGuard(l)
 		g.state.Store(int32(cutOff))
-		sample := func() bool { return g.followers.sample(img, racks[0], minSampleInterval, 2*minSampleInterval) }
-		require.False(t, sample(), racks)
-		g.FollowerFetched(1)
-		require.Equal(t, want, sample(), racks)
-
+		time.Sleep(time.Minute)
+		l.FollowerFetched(1, leaves)
 		near := &metadata.Partition{ISR: []int32{0, 1}}
 		require.Equal(t, errCutOff, g.CheckWrite(&metadata.Partition{ISR: []int32{0, 1, 2}}))
-		sample()
 		require.NoError(t, g.CheckWrite(near))
-		sample()
+		time.Sleep(g.patience())
 		require.Equal(t, errCutOff, g.CheckWrite(near))
-	}
-}
-
-func TestAFencedBrokerMakesNoSecondRack(t *testing.T) {
-	img, _, err := metadata.Empty().Apply([]metadata.Record{
-		&metadata.RegisterBrokerRecord{ID: 0, Epoch: 1, Rack: "a"},
-		&metadata.RegisterBrokerRecord{ID: 1, Epoch: 2, Rack: "a"},
-		&metadata.RegisterBrokerRecord{ID: 2, Epoch: 3, Rack: "b", Fenced: true},
 	})
-	require.NoError(t, err)
-	var fs followers
-	require.False(t, fs.sample(img, "a", minSampleInterval, minSampleInterval))
-	fs.noteFetch(1)
-	require.True(t, fs.sample(img, "a", minSampleInterval, minSampleInterval))
 }

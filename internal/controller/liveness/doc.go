@@ -25,5 +25,5 @@
 //	liveness.D9  A target whose large packets are lost counts as silent. A watcher with a single target does not test that, because it
 //	    could not tell whose fault it is.
 //
-// The Monitor holds its lock while it calls Options.Contact.
+// The Monitor may hold its lock while it calls Options.Contact.
 package liveness

@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 
-	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/protocol/private"
@@ -43,11 +42,11 @@ type Options struct {
 
 // Contact learns from the probes whether this node is within reach itself. Its methods must not block.
 type Contact interface {
-	// InTouch gets the last time at which at least half of the running targets have answered. Another one may have failed by itself.
-	// A target whose process was seen to end reports nobody, so it gets the present time while all have stopped.
-	InTouch(at time.Time)
-	// Unwatched means that there are no targets.
-	Unwatched()
+	// Watched tells whether there are targets.
+	Watched(bool)
+	NeighborAnswered(node int32)
+	// AllStopped is called at each check while there are targets, and the process of each was seen to end.
+	AllStopped()
 }
 
 // Monitor probes a few nodes and reports those that seem to have failed. It is safe for concurrent use.
@@ -56,11 +55,10 @@ type Monitor struct {
 	loops loop.Group
 	// refresh makes Run ask for the targets again, and news makes it check them at once.
 	refresh, news loop.Hint
-	// mu guards the observations of the probers, and watched, which is a copy of their list.
-	mu      sync.Mutex
-	watched []*prober
-	// several is set while there is more than one target, and allStopped while the processes of all have ended.
-	several, allStopped atomic.Bool
+	// mu guards the observations of the probers.
+	mu sync.Mutex
+	// several is set while there is more than one target.
+	several atomic.Bool
 
 	// These fields belong to Run.
 	probers  []*prober
@@ -72,8 +70,6 @@ type Monitor struct {
 type prober struct {
 	observation
 	stop context.CancelFunc
-	// contact is when the probes began, or last got through.
-	contact time.Time
 }
 
 // New returns a Monitor that does nothing until Run.
@@ -84,9 +80,6 @@ func New(o Options) *Monitor {
 
 // Refresh announces that the targets may have changed. It does not block.
 func (m *Monitor) Refresh() { m.refresh.Wake() }
-
-// AllStopped reports whether there are targets, and the process of each was seen to end.
-func (m *Monitor) AllStopped() bool { return m.allStopped.Load() }
 
 // Run watches until ctx ends. It may be called once.
 func (m *Monitor) Run(ctx context.Context) {
@@ -124,47 +117,27 @@ func (m *Monitor) retarget(ctx context.Context) {
 	for _, t := range targets {
 		if !slices.ContainsFunc(m.probers, func(p *prober) bool { return p.Target == t }) {
 			probing, stop := context.WithCancel(ctx)
-			p := &prober{observation{Target: t, began: time.Now()}, stop, time.Now()}
+			p := &prober{observation{Target: t, began: time.Now()}, stop}
 			m.probers = append(m.probers, p)
 			m.loops.Go("probes", func() { m.probeLoop(probing, p, timeout) })
 		}
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.watched = slices.Clone(m.probers)
-	m.reportContactLocked()
-}
-
-// reportContactLocked also sets allStopped.
-func (m *Monitor) reportContactLocked() {
-	var running []time.Time
-	for _, p := range m.watched {
-		if !p.stopped {
-			running = append(running, p.contact)
-		}
-	}
-	m.allStopped.Store(len(m.watched) > 0 && len(running) == 0)
-	switch {
-	case m.o.Contact == nil:
-	case len(m.watched) == 0:
-		m.o.Contact.Unwatched()
-	case m.AllStopped():
-		m.o.Contact.InTouch(time.Now())
-	default:
-		lists.SortFunc(running, time.Time.Compare)
-		m.o.Contact.InTouch(running[len(running)/2])
+	if m.o.Contact != nil {
+		m.o.Contact.Watched(len(targets) > 0)
 	}
 }
 
-// check reports the contact, and the suspicions if they have changed.
+// check reports the suspicions if they have changed.
 func (m *Monitor) check() {
 	seen := make([]observation, len(m.probers))
 	m.mu.Lock()
 	for i, p := range m.probers {
 		seen[i] = p.observation
 	}
-	m.reportContactLocked()
 	m.mu.Unlock()
+	if m.o.Contact != nil && len(seen) > 0 && !slices.ContainsFunc(seen, func(o observation) bool { return !o.stopped }) {
+		m.o.Contact.AllStopped()
+	}
 	suspicions := m.detector.check(seen, time.Now())
 	if slices.Equal(suspicions, m.reported) {
 		return
@@ -212,8 +185,9 @@ func (m *Monitor) observe(p *prober, err error, timeout time.Duration) {
 			m.news.Wake()
 		}
 		p.answered, p.refused, p.stopped = time.Now(), false, false
-		p.contact = p.answered
-		m.reportContactLocked()
+		if m.o.Contact != nil {
+			m.o.Contact.NeighborAnswered(p.Node)
+		}
 	case errors.Is(err, syscall.ECONNREFUSED) && !p.refused: // mutant: overlook-refusal
 		p.refused = true
 		p.stopped = p.answered.IsZero() || time.Since(p.answered) < timeout

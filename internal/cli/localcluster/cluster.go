@@ -14,6 +14,7 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/lists"
+	"github.com/kbroker/kbroker/internal/base/problem"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/process"
 )
@@ -31,6 +32,8 @@ type localCluster struct {
 	dir string
 	// withRegistry gives the nodes a schema registry when the cluster is created.
 	withRegistry bool
+	// elsewhere is the directory of the current profile's cluster, if a command has found none where it runs. command is that command.
+	elsewhere, command string
 }
 
 // localNode is one of them.
@@ -55,6 +58,14 @@ func (l localCluster) flag() string {
 	return " --dir " + l.dir
 }
 
+func (l localCluster) errMissing() error {
+	err := fmt.Errorf("there is no cluster in %s; kbroker cluster start%s makes one", l.dir, l.flag())
+	if l.elsewhere == "" {
+		return err
+	}
+	return fmt.Errorf("%w. For the cluster of the current profile, run: %s --dir %s", err, l.command, problem.ShellWord(l.elsewhere))
+}
+
 // nodes returns the nodes by id.
 func (l localCluster) nodes() ([]*localNode, error) {
 	entries, err := os.ReadDir(l.dir)
@@ -76,7 +87,7 @@ func (l localCluster) nodes() ([]*localNode, error) {
 		nodes = append(nodes, n)
 	}
 	if len(nodes) == 0 {
-		return nil, fmt.Errorf("there is no cluster in %s; kbroker cluster start%s makes one", l.dir, l.flag())
+		return nil, l.errMissing()
 	}
 	lists.SortFunc(nodes, func(a, b *localNode) int { return a.id - b.id })
 	return nodes, nil

@@ -91,9 +91,8 @@ func TestProfileOfALocalCluster(t *testing.T) {
 	require.Contains(t, notes.String(), "commands use profile local-2")
 	require.Equal(t, "started:1", current())
 	t.Chdir(t.TempDir())
-	require.Equal(t, l.canonicalDir(), findCluster(o, clusterDir, false).dir)
-	require.Equal(t, "named", findCluster(o, "named", true).dir)
+	require.Equal(t, l.canonicalDir(), nearestCluster(o).elsewhere)
 	forgetCluster(o, l)
-	require.Equal(t, clusterDir, findCluster(o, clusterDir, false).dir)
+	require.Equal(t, localCluster{dir: clusterDir}, nearestCluster(o))
 	require.Equal(t, "mine:1", current())
 }

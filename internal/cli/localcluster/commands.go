@@ -62,7 +62,11 @@ func clusterStart(o command.Options) *cobra.Command {
 	c.PreRunE = func(*cobra.Command, []string) error { return process.CheckSystem(runtime.GOOS) }
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if len(args) > 0 && c.Flags().NFlag() == 0 {
-			dir = findCluster(o, dir, false).dir
+			found := findCluster(o, c, dir)
+			if found.elsewhere != "" && len(args) == 1 { // One node of a new cluster would wait for the others in vain.
+				return found.errMissing()
+			}
+			dir = found.dir
 		}
 		l := localCluster{dir: dir, withRegistry: registry}
 		given := func(flag string, value int) int {
@@ -186,7 +190,7 @@ func clusterStop(o command.Options) *cobra.Command {
 	c.Flags().StringVar(&dir, "dir", clusterDir, "`directory` of the cluster")
 	c.Flags().BoolVar(&kill, "kill", false, "kill the processes without a clean shutdown")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		l := findCluster(o, dir, c.Flags().Changed("dir"))
+		l := findCluster(o, c, dir)
 		defer forgetCluster(o, l) // also if the directory is gone
 		chosen, err := l.choose(args)
 		if err != nil {
@@ -224,7 +228,7 @@ func clusterStatus(o command.Options) *cobra.Command {
 	c.Flags().StringVar(&dir, "dir", clusterDir, "`directory` of the cluster")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		nodes, err := findCluster(o, dir, c.Flags().Changed("dir")).nodes()
+		nodes, err := findCluster(o, c, dir).nodes()
 		if err != nil {
 			return err
 		}

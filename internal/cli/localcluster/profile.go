@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/output"
 	"github.com/kbroker/kbroker/internal/cli/profile"
@@ -27,23 +29,43 @@ func (l localCluster) canonicalDir() string {
 	return dir
 }
 
-// findCluster returns the cluster that a command about existing nodes means. Without --dir and without a cluster in the working
-// directory, that is the local cluster that the other commands use.
-func findCluster(o command.Options, dir string, dirGiven bool) localCluster {
-	here := localCluster{dir: dir}
-	if _, err := os.Stat(dir); dirGiven || err == nil {
+// findCluster returns the cluster that a command about existing nodes means. Without --dir, that is the one in the working directory or
+// above it. Only a person at a terminal gets the cluster of the current profile otherwise, because that may belong to another project.
+func findCluster(o command.Options, c *cobra.Command, dir string) localCluster {
+	if c.Flags().Changed("dir") {
+		return localCluster{dir: dir}
+	}
+	l := nearestCluster(o)
+	if l.elsewhere != "" && output.IsTerminal(o.In) && output.IsTerminal(o.Out) {
+		_ = output.Say(o.Err, "using the cluster in %s", l.elsewhere)
+		return localCluster{dir: l.elsewhere}
+	}
+	l.command = strings.Join(slices.Concat([]string{"kbroker cluster", c.Name()}, c.Flags().Args()), " ")
+	return l
+}
+
+// nearestCluster returns the cluster in the working directory or above it. If there is none, the result names the working directory's.
+func nearestCluster(o command.Options) localCluster {
+	profiles, err := o.Env.LoadProfiles()
+	isCluster := func(l localCluster) bool { // If its directory was deleted, stop must still forget it.
+		return l.exists() || err == nil && profiles.FindCluster(l.canonicalDir()) != nil
+	}
+	here := localCluster{dir: clusterDir}
+	if _, err := os.Stat(here.dir); err == nil || isCluster(here) {
 		return here
 	}
-	s, err := o.Env.LoadProfiles()
-	if err != nil || s.FindCluster(here.canonicalDir()) != nil { // Its directory was deleted, and stop must still forget it.
-		return here
+	for below, _ := os.Getwd(); below != filepath.Dir(below); below = filepath.Dir(below) {
+		if above := (localCluster{dir: filepath.Join(filepath.Dir(below), clusterDir)}); isCluster(above) {
+			_ = output.Say(o.Err, "using the cluster in %s", above.dir)
+			return above
+		}
 	}
-	p := s.Find(cmp.Or(o.Env.Profile, s.Current))
-	if p == nil || p.ClusterDir == "" {
-		return here
+	if err == nil {
+		if p := profiles.Find(cmp.Or(o.Env.Profile, profiles.Current)); p != nil {
+			here.elsewhere = p.ClusterDir
+		}
 	}
-	_ = output.Say(o.Err, "using the cluster in %s", p.ClusterDir)
-	return localCluster{dir: p.ClusterDir}
+	return here
 }
 
 // rememberCluster gives a local cluster a profile and makes it current. A failure is only a warning: the cluster runs.

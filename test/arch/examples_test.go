@@ -32,11 +32,20 @@ func exampleFiles(t *testing.T, dir string) []string {
 	return files
 }
 
-func TestPublicPackagesSayWhomTheyAreFor(t *testing.T) {
+// test/upgrade compares the exported names of the same packages with those of the releases.
+func TestManualPromisesExactlyThePublicPackages(t *testing.T) {
 	page, err := os.ReadFile("../../docs/ARCHITECTURE.md")
 	require.NoError(t, err)
+	assert.Contains(t, string(page), "The packages in this table are public, and their exported names are stable. No other package is")
+	var promised []string
+	for _, row := range regexp.MustCompile(`(?m)^\|([^|]*)\|.*\| (Yes|No) \|$`).FindAllStringSubmatch(string(page), -1) {
+		promised = append(promised, strings.Fields(strings.NewReplacer("`", "", ",", "").Replace(row[1]))...)
+	}
+	assert.ElementsMatch(t, publicPackages(t), promised)
+}
+
+func TestPublicPackagesSayWhomTheyAreFor(t *testing.T) {
 	for _, dir := range publicPackages(t) {
-		assert.Regexp(t, "(?m)^\\|[^|]*`"+dir+"`.*\\| (Yes|No) \\|$", string(page), "ARCHITECTURE.md has no row for %s", dir)
 		doc, err := os.ReadFile(filepath.Join("../..", dir, "doc.go"))
 		require.NoError(t, err)
 		if strings.Contains(string(doc), "is meant for other programs") {

@@ -1,5 +1,4 @@
-// Package load keeps a few clients busy while a test replaces the nodes of a cluster, and checks what they were promised. It
-// works with any Kafka-compatible cluster.
+// Package load keeps a few clients busy while a test replaces the nodes of a cluster, and checks what they were promised.
 //
 // A load fails unless:
 //

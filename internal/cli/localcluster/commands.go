@@ -61,12 +61,9 @@ func clusterStart(o command.Options) *cobra.Command {
 	c.Flags().BoolVar(&registry, "schema-registry", false, "give a new cluster a schema registry on every node")
 	c.PreRunE = func(*cobra.Command, []string) error { return process.CheckSystem(runtime.GOOS) }
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if len(args) > 0 && c.Flags().NFlag() == 0 {
-			found := findCluster(o, c, dir)
-			if found.elsewhere != "" && len(args) == 1 { // One node of a new cluster would wait for the others in vain.
-				return found.errMissing()
-			}
-			dir = found.dir
+		dir, err := dirToStart(o, c, dir)
+		if err != nil {
+			return err
 		}
 		l := localCluster{dir: dir, withRegistry: registry}
 		given := func(flag string, value int) int {

@@ -44,11 +44,23 @@ func findCluster(o command.Options, c *cobra.Command, dir string) localCluster {
 	return l
 }
 
+// dirToStart returns the directory that cluster start means. Only with nodes and without flags does it look for a cluster elsewhere.
+func dirToStart(o command.Options, c *cobra.Command, dir string) (string, error) {
+	if c.Flags().NArg() == 0 || c.Flags().NFlag() > 0 {
+		return dir, nil
+	}
+	found := findCluster(o, c, dir)
+	if found.elsewhere != "" && c.Flags().NArg() == 1 { // One node of a new cluster would wait for the others in vain.
+		return "", found.errMissing()
+	}
+	return found.dir, nil
+}
+
 // nearestCluster returns the cluster in the working directory or above it. If there is none, the result names the working directory's.
 func nearestCluster(o command.Options) localCluster {
 	profiles, err := o.Env.LoadProfiles()
 	isCluster := func(l localCluster) bool { // If its directory was deleted, stop must still forget it.
-		return l.exists() || err == nil && profiles.FindCluster(l.canonicalDir()) != nil
+		return l.exists() || (err == nil && profiles.FindCluster(l.canonicalDir()) != nil)
 	}
 	here := localCluster{dir: clusterDir}
 	if _, err := os.Stat(here.dir); err == nil || isCluster(here) {

@@ -16,7 +16,7 @@ type kafkaVersion struct {
 }
 
 // kafkaVersions is the only list of Apache Kafka's releases, indexed by the level of metadata.version. A new row makes nodes offer
-// that level and take such clusters over, so follow the checklist in docs/internals/releasing.md when you add one.
+// that level and take such clusters over, so follow the checklist in internal/release/README.md when you add one.
 var kafkaVersions = [...]kafkaVersion{
 	7:  {name: "3.3-IV3"},
 	8:  {name: "3.4-IV0", changesRecords: true},

@@ -2,7 +2,7 @@
 // with keys far above Kafka's. ApiVersions does not list them. A message between nodes needs CLUSTER_ACTION on the cluster.
 // It is not meant for other programs, which should use the command line or Kafka's own requests.
 //
-// Nodes use Kafka's own messages wherever one fits. docs/internals/formats/private-messages.md describes the rest, and golden files pin
+// Nodes use Kafka's own messages wherever one fits. README.md describes the rest, and golden files pin
 // their bytes, because nodes of different versions talk to each other during a rolling upgrade. A new field needs a new
 // version of its message, or a tag, which older nodes skip.
 //

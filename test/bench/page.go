@@ -112,8 +112,8 @@ Three nodes at full speed do so too: their rates and latencies follow from the C
 In the table of synced writes, Kafka and its clients come close to that too, so expect lower latencies from it on a server.
 Absolute figures vary between runs, so compare only within a row.
 
-[All rows](../../` + resultsFile + `) are stored with the [benchmarks](benchmarks.md), each with its commit.
-[Tests at scale](scale.md#figures) has recovery and memory.
+[All rows](results.json) are stored with the [benchmarks](README.md), each with its commit.
+[Tests at scale](../scale/README.md#figures) has recovery and memory.
 `
 
 const syncedIntroduction = `
@@ -127,20 +127,20 @@ column survives a power failure**: its topics have flush.messages=1. Bytes and f
 
 const pageIntroduction = `# Benchmark results
 
-[Performance](../reference/performance.md) summarizes these results, and [Benchmarks](benchmarks.md) says how to run each case.
+[Performance](../../docs/reference/performance.md) summarizes these results, and [Benchmarks](README.md) says how to run each case.
 `
 
 const readsIntroduction = `
 ## The read side
 
-[These loads](benchmarks.md#the-read-side) run on one node. Without TLS, most of the time for a backlog goes into sendfile.
+[These loads](README.md#the-read-side) run on one node. Without TLS, most of the time for a backlog goes into sendfile.
 
 `
 
 const librdkafkaIntroduction = `
 ## librdkafka
 
-[These loads](benchmarks.md#librdkafka) run on three nodes.
+[These loads](README.md#librdkafka) run on three nodes.
 
 `
 

@@ -21,7 +21,7 @@ const notMeasured = "These loads have not been measured: "
 const fullSpeedLegend = `
 The **bare program** only receives, decodes, checksums and writes the same records, so it shows how much is left to gain. **The client is the
 limit** for a broker that reaches %.0f%% of the rate with that program. At full speed, latency is mostly the wait in the producer's own buffer.
-MB and GB are decimal and uncompressed, while the tool prints MiB. [Benchmarks](benchmarks.md#at-full-speed) has the method.
+MB and GB are decimal and uncompressed, while the tool prints MiB. [Benchmarks](README.md#at-full-speed) has the method.
 `
 
 const codecChangeIntroduction = "\nIf a topic's `compression.type` differs from the producer's, the broker has to compress every batch again:\n\n"

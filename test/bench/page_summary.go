@@ -51,7 +51,7 @@ three nodes would be closer.
 
 The lead is larger for [many small writes](` + resultsPage + `#many-small-writes), and for
 [deleting a few keys](` + resultsPage + `#compaction) from a compacted topic.
-[Benchmarks](../internals/benchmarks.md) has the method, and links to all results.
+[Benchmarks](../../test/bench/README.md) has the method, and links to all results.
 
 ## Where Kafka wins
 

@@ -24,9 +24,10 @@ func readFile(t *testing.T, path string) string {
 
 // newPagePath returns a path for the performance page, beside which the results page can be written.
 func newPagePath(t *testing.T) string {
-	folder := filepath.Join(t.TempDir(), "internals")
-	require.NoError(t, os.Mkdir(folder, 0o755))
-	return filepath.Join(folder, "page.md")
+	path := filepath.Join(t.TempDir(), "docs", "reference", "page.md")
+	require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
+	require.NoError(t, os.MkdirAll(filepath.Dir(resultsPageOf(path)), 0o755))
+	return path
 }
 
 func TestPerformancePageShowsTheStoredRun(t *testing.T) {

@@ -19,7 +19,7 @@ const (
 	// resultsFile holds all rows of the runs that the performance page shows. The path is relative to the module.
 	resultsFile = "test/bench/results.json"
 	// resultsPage has all tables. The path is relative to the performance page.
-	resultsPage = "../internals/benchmark-results.md"
+	resultsPage = "../../test/bench/results.md"
 	// pageRounds is the least number of rounds from which a page is written.
 	pageRounds = 3
 )

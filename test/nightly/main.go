@@ -65,7 +65,7 @@ func selectSuites(selection *regexp.Regexp) (suites []string) {
 // make compat records its results do not count, or a client with a new case could never pass.
 func cleanCommit() (string, error) {
 	changes, err := exec.Command("git", "status", "--porcelain", "--", ".",
-		":!test/compat/matrix/results.yaml", ":!docs/reference/compatibility.md", ":!docs/internals/client-tests.md").CombinedOutput()
+		":!test/compat/matrix/results.yaml", ":!docs/reference/compatibility.md", ":!test/compat/matrix/results.md").CombinedOutput()
 	if err != nil || len(changes) > 0 {
 		return "", fmt.Errorf("results are kept by commit, so this needs a git checkout without changes; commit or stash them:\n%s", changes)
 	}

@@ -102,10 +102,10 @@ func TestEverySuiteIsATarget(t *testing.T) {
 
 func TestTheResultsThatASuiteRecordsAreNoChange(t *testing.T) {
 	t.Chdir(t.TempDir())
-	const script = `git init -q && mkdir -p docs/internals && touch docs/internals/client-tests.md main.go && git add . &&
+	const script = `git init -q && mkdir -p test/compat/matrix && touch test/compat/matrix/results.md main.go && git add . &&
 		git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qm first`
 	require.NoError(t, exec.Command("sh", "-c", script).Run())
-	require.NoError(t, os.WriteFile("docs/internals/client-tests.md", []byte("new"), 0o644))
+	require.NoError(t, os.WriteFile("test/compat/matrix/results.md", []byte("new"), 0o644))
 	_, err := cleanCommit()
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile("main.go", []byte("new"), 0o644))

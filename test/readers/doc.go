@@ -1,5 +1,5 @@
 // Package readers judges compacted topics as applications do. A consumer that reads one from its start, within
-// delete.retention.ms, must reach the end, get no offset twice and hold the true table. docs/internals/testing.md says how to run it.
+// delete.retention.ms, must reach the end, get no offset twice and hold the true table. test/suites.md says how to run it.
 //
 // Each client library runs in a process of its own, its driver, which makes many reads at once. A driver gets the brokers'
 // addresses as its last argument, and these lines on its standard input:

@@ -1,4 +1,4 @@
 // Package scale measures what only large data shows: terabytes on one node, tens of thousands of partitions, and millions of keys.
 // make scale runs it, on Linux. Its checks use bytes, memory and CPU time, which a busy machine changes little.
-// docs/internals/scale.md describes the cases and has their figures.
+// README.md describes the cases and has their figures.
 package scale

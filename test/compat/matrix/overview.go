@@ -17,8 +17,8 @@ and ACLs. ` + "`make compat`" + ` runs the tests and writes this page.
 `
 
 const overviewFoot = `
-"Yes" means that all tests that were run passed. The [detailed results](../internals/client-tests.md) list the tests that
-were left out, and why. [Other suites](../internals/testing.md) run Kafka Streams, Flink 2.2, Spark 4, Spring Kafka and Debezium on PostgreSQL.
+"Yes" means that all tests that were run passed. The [detailed results](../../test/compat/matrix/results.md) list the tests that
+were left out, and why. [Other suites](../../test/suites.md) run Kafka Streams, Flink 2.2, Spark 4, Spring Kafka and Debezium on PostgreSQL.
 
 ## Not tested
 

@@ -21,7 +21,7 @@ import (
 const (
 	resultsPath = "test/compat/matrix/results.yaml"
 	pagePath    = "docs/reference/compatibility.md"
-	detailsPath = "docs/internals/client-tests.md"
+	detailsPath = "test/compat/matrix/results.md"
 )
 
 // tally is the result of a client's last run against one broker.
@@ -124,13 +124,13 @@ func recordResults(verdicts []*verdict, o kafka.Options, secure bool) error {
 
 const pageHead = `# Results of the client test suites
 
-[Compatibility](../reference/compatibility.md) is the summary. Third-party clients, most of them with their own test
+[Compatibility](../../../docs/reference/compatibility.md) is the summary. Third-party clients, most of them with their own test
 suites, run against Apache Kafka and against kbroker, each on a fresh cluster. ` + "`make compat`" + ` runs them and writes
 this page. Every figure is from that client's last run, so a suite may have gained cases since it last ran on Kafka.
 
 `
 
-// details is docs/internals/client-tests.md.
+// details is test/compat/matrix/results.md.
 func details(clients []client, r results) []byte {
 	var b bytes.Buffer
 	b.WriteString(pageHead)
@@ -138,9 +138,9 @@ func details(clients []client, r results) []byte {
 	for _, c := range clients {
 		onKafka := cell(r[c.Name], kafkaName, 0)
 		if c.Readers != nil || c.erasesRecords() {
-			onKafka = "does not produce [these logs](log-shapes.md)"
+			onKafka = "does not produce [these logs](../../../docs/internals/log-shapes.md)"
 		} else if c.Legacy {
-			onKafka = "does not serve its [request versions](old-clients.md)"
+			onKafka = "does not serve its [request versions](../../../docs/internals/old-clients.md)"
 		} else if c.needsRegistry() {
 			onKafka = "has no schema registry"
 		} else if c.Config["compaction.coordination.reset.clients"] != "" {

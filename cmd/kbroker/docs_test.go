@@ -43,3 +43,15 @@ func TestTheManualAnswersWhatPeopleType(t *testing.T) {
 		require.Contains(t, out, want, words)
 	}
 }
+
+// Scripts and runbooks name pages, with their folder or without. The list has each name for which release 0.9.0 printed a page.
+func TestEveryPageOfAReleaseStillAnswers(t *testing.T) {
+	names, err := os.ReadFile("testdata/released-pages.txt")
+	require.NoError(t, err)
+	require.NotEmpty(t, names)
+	for name := range strings.FieldsSeq(string(names)) {
+		code, out, errOut := runCommand(t, "docs", name)
+		require.Zero(t, code, errOut)
+		require.Regexp(t, `^#+ `, out, "%s prints search results or a choice instead of its page", name)
+	}
+}

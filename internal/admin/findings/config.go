@@ -29,7 +29,7 @@ var config = []entry{
 		Code:    "protection-not-applied",
 		Meaning: "A node has settings that would protect a broker of Apache Kafka, and that kbroker does not apply.",
 		Remedy:  "Remove the settings once nothing depends on them.",
-		Page:    "understand/differences.md",
+		Page:    "reference/other-differences.md#security-and-quotas",
 	},
 	{
 		Code:    "tls-unused",

@@ -2,7 +2,11 @@ package partition
 
 import (
 	"iter"
+	"sync"
+	"time"
 
+	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/partition/producer"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"
@@ -65,4 +69,44 @@ func wholeBatches(recs []byte) iter.Seq[record.Header] {
 // beginsBelow reports whether recs begins with the header of a batch below an offset.
 func beginsBelow(recs []byte, offset int64) bool {
 	return len(recs) >= record.HeaderSize && record.Batch(recs).BaseOffset() < offset
+}
+
+func validation(tp model.TopicPartition, c *config.Topic, produceVersion int16) record.ValidateOptions {
+	o := record.ValidateOptions{
+		Partition: tp, Now: time.Now(), Compacted: c.CleanupCompact, MaxMessageBytes: c.MaxMessageBytes,
+		MaxDecompressedBytes: record.MaxBatchContent, MaxRecordBytes: int(c.MaxDecompressedBytes), LogAppendTime: c.TimestampLogAppend,
+		TimestampBeforeMax: c.TimestampBeforeMax, TimestampAfterMax: c.TimestampAfterMax, ProduceVersion: produceVersion,
+	}
+	if o.KeepCodec = c.CompressionType == "producer"; o.KeepCodec {
+		return o
+	}
+	var err error
+	if o.Codec, err = record.ParseCodec(c.CompressionType); err != nil { // The configuration was checked.
+		o.KeepCodec = true
+	}
+	switch o.Codec {
+	case record.Gzip:
+		o.Level = c.GzipLevel
+	case record.LZ4:
+		o.Level = c.LZ4Level
+	case record.Zstd:
+		o.Level = c.ZstdLevel
+	case record.None, record.Snappy:
+	}
+	return o
+}
+
+// tinyLog is the size in bytes below which opening a log's files costs more than scanning them.
+const tinyLog = 16 << 10
+
+// scanBuffers saves a start with many logs from allocating and clearing a buffer for each.
+var scanBuffers = sync.Pool{New: func() any { return new([segment.ScanSize]byte) }}
+
+// borrowScanBuffer returns nil for a tiny log. A scan then allocates what it needs.
+func borrowScanBuffer(logBytes int64) (buf []byte, release func()) {
+	if logBytes < tinyLog {
+		return nil, func() {}
+	}
+	b := scanBuffers.Get().(*[segment.ScanSize]byte)
+	return b[:0], func() { scanBuffers.Put(b) }
 }

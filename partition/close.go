@@ -10,8 +10,9 @@ import (
 
 // closing holds the result of BeginClose.
 type closing struct {
-	err   error
-	point *point // staged, or nil
+	err error
+	// point is the durable point that Close has to publish, or nil.
+	point *point
 }
 
 var errClosed = errors.New("the log was closed")
@@ -27,12 +28,12 @@ func (p *Partition) BeginClose() {
 }
 
 func (p *Partition) beginCloseLocked() {
-	if p.mu.closing != nil {
+	if p.closing != nil {
 		return
 	}
-	c := &closing{}
-	p.mu.closing = c
-	if c.err = p.Err(); c.err != nil {
+	c := &closing{err: p.Err()}
+	p.closing = c
+	if c.err != nil { // An offline log writes nothing more, and its next Open has to scan.
 		return
 	}
 	p.upkeep.remove(p.upkeep.takeAllLocked())
@@ -46,7 +47,7 @@ func (p *Partition) beginCloseLocked() {
 	} else if p.log.Active().Size() == 0 {
 		seglog.CreateLastIndex(p.log.fs(), p.log.dir())
 	}
-	p.Fail(errClosed)
+	p.Fail(errClosed) // A later append would be missing from what was just written.
 }
 
 // writeLastLocked writes the indexes, the producers and the epochs.
@@ -57,11 +58,10 @@ func (p *Partition) writeLastLocked() error {
 	if err := p.producers.takeSnapshot(); err != nil {
 		return err
 	}
-	text := p.epochs.unsavedText()
-	if text == nil {
-		return nil
+	if text := p.epochs.unsavedText(); text != nil {
+		return vfs.BeginReplace(p.log.fs(), p.log.path(epochFile), text)
 	}
-	return vfs.BeginReplace(p.log.fs(), p.log.path(epochFile), text)
+	return nil
 }
 
 // Close flushes the log and saves the producers, so that the next Open need not scan. No call may follow.
@@ -70,13 +70,13 @@ func (p *Partition) Close() error {
 	defer p.changing.Unlock()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.mu.closed {
+	if p.closed {
 		return nil
 	}
 	p.beginCloseLocked()
-	p.mu.closed = true
-	defer p.log.Retire()
-	if err := p.mu.closing.err; err != nil {
+	p.closed = true
+	defer p.log.release()
+	if err := p.closing.err; err != nil {
 		return err
 	}
 	if p.log.isDirtyLocked() {
@@ -84,18 +84,20 @@ func (p *Partition) Close() error {
 			return fmt.Errorf("close %s: %w", p.log.name(), err)
 		}
 	}
-	p.points.publishForClose(p.mu.closing.point)
+	// These may come only after the syncs, and need none themselves. If a power failure undoes them, the older files are still right.
+	p.points.publishForClose(p.closing.point)
 	p.synced.removeIDAtClose()
 	p.manifest.updateAtCloseLocked()
 	return nil
 }
 
-// syncLastLocked syncs everything that Open trusts without a scan after a clean stop.
+// syncLastLocked syncs everything that Open trusts without a scan after a clean stop. The snapshot is not among that: it has a checksum, and
+// a replay can replace it.
 func (p *Partition) syncLastLocked() error {
 	if err := p.log.SyncProvisional(); err != nil {
 		return err
 	}
-	for _, s := range p.log.From(p.synced.recoveryPoint()) {
+	for _, s := range p.log.From(p.RecoveryPoint()) {
 		if err := s.SyncFiles(); err != nil {
 			return err
 		}
@@ -105,9 +107,21 @@ func (p *Partition) syncLastLocked() error {
 			return err
 		}
 	}
-	if err := p.log.fs().SyncDir(p.log.dir()); err != nil { // only once: syncs dominate the shutdown of thousands of logs
+	// The folder is synced only once, because syncs dominate the shutdown of thousands of logs.
+	if err := p.log.fs().SyncDir(p.log.dir()); err != nil {
 		return err
 	}
 	p.synced.raiseLocked(p.LogEndOffset())
 	return nil
+}
+
+// Abandon takes a log that is being deleted out of use. Reads in progress finish; later calls get ErrDeleted. Once it has returned,
+// nothing that is still running touches the folder (partition.P13).
+func (p *Partition) Abandon() {
+	p.mu.Lock()
+	p.closed = true
+	p.Fail(ErrDeleted)
+	p.log.release()
+	p.mu.Unlock()
+	p.log.fs().Revoke(ErrDeleted)
 }

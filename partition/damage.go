@@ -178,3 +178,13 @@ func (o *segmentOwner) IndexSuspect(*segment.Segment) {
 		o.upkeep.wake()
 	}
 }
+
+// CleanableBelow returns the offset up to which a damaged log may be compacted. ok is false if the log has no damage.
+func (p *Partition) CleanableBelow() (offset int64, ok bool, err error) {
+	list := p.Damage()
+	if len(list) == 0 {
+		return 0, false, nil
+	}
+	offset, err = p.history.settledBelow(list[0])
+	return min(offset, p.log.From(list[0].From)[0].Base()), true, err
+}

@@ -131,7 +131,7 @@ func (w *download) add(b record.Batch, aborted bool) error {
 	switch {
 	case b.NextOffset() <= w.From || base >= w.To:
 		return nil
-	case b.NextOffset() > w.To || base < w.next && w.next > w.From:
+	case b.NextOffset() > w.To || (base < w.next && w.next > w.From):
 		return fmt.Errorf("a batch of offsets %d to %d does not fit between %d and %d", base, b.LastOffset(), w.next, w.To)
 	case !w.outcomes.admit(b, aborted):
 		return nil
@@ -173,7 +173,7 @@ func (w *download) joinDisk() error {
 	ends := func(id, first int64) (int64, bool) {
 		own, _ := w.producers.Get(id)
 		later, known := onDisk.Get(id)
-		return first, own.TxnFirstOffset != first || known && later.TxnFirstOffset >= 0
+		return first, own.TxnFirstOffset != first || (known && later.TxnFirstOffset >= 0)
 	}
 	for i := range w.snapshots {
 		var state producer.State
@@ -188,16 +188,16 @@ func (w *download) joinDisk() error {
 
 // prependSegments installs the segments while they are still below the local start, where nobody reads them and any later change
 // drops them. The manifest then makes them a part of the log (partition.P10).
-func (p committer) prependSegments() error {
-	d := p.download
+func (c *change) prependSegments() error {
+	p, d := c.p, c.download
 	p.holes.raiseGapsBelow(d.lastGap)
 	p.mu.Lock()
-	if d.lastGap > 0 || p.epochs.at(p.mark.LocalStart) < 0 { // the copy of a compacted log may not know where an epoch begins
+	if d.lastGap > 0 || p.epochs.at(c.mark.LocalStart) < 0 { // The copy of a compacted log may not know where an epoch begins.
 		p.epochs.splice(d.epochs, d.To)
 	}
 	p.log.markDirtyLocked()
 	p.mu.Unlock()
-	if err := errors.Join(p.saveEpochs(), p.manifest.weakenForStarts(p.tiered)); err != nil {
+	if err := errors.Join(p.saveEpochs(), p.manifest.weakenForStarts(c.tiered)); err != nil {
 		return p.log.ioFailed(err)
 	}
 	err := p.log.Extend(d.new.Segments())
@@ -211,10 +211,10 @@ func (p committer) prependSegments() error {
 		}
 	}
 	if err == nil {
-		err = p.manifest.storeDownloaded(p.mark)
+		err = p.manifest.storeDownloaded(c.mark)
 	}
 	if err == nil {
-		err = p.log.saveTierMark(p.mark)
+		err = p.log.saveTierMark(c.mark)
 	}
 	if err != nil {
 		return p.log.ioFailed(err)

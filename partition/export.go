@@ -46,7 +46,7 @@ func (p *Partition) Export(from, to int64, visit func(record.Batch) error) (*Exp
 	}, func() {})
 	for _, s := range segs {
 		if err == nil {
-			err = p.exportSegment(s, want, e, visit)
+			err = e.addSegment(p, s, want, visit)
 		}
 	}
 	if err == nil {
@@ -81,7 +81,7 @@ func (v *view) describeExport(want offsetRange, e *Export) (segs []*segment.Segm
 			break
 		}
 		v.use(s)
-		if _, _, err := s.Find(want.from); err != nil { // so that a wrong index is rebuilt here
+		if _, _, err := s.Find(want.from); err != nil { // A wrong index is rebuilt here.
 			return nil, err
 		}
 		segs = append(segs, s)
@@ -113,25 +113,25 @@ func (v *view) abortedOverlapping(want offsetRange) (list []segment.Aborted, err
 	return list, nil
 }
 
-// exportSegment adds the part of one segment. It reads through the file that the Export keeps, so the bytes that were
+// addSegment adds the part of one segment. It reads through the file that the Export keeps, so the bytes that were
 // verified are the ones that it delivers.
-func (p *Partition) exportSegment(s *segment.Segment, want offsetRange, e *Export, visit func(record.Batch) error) error {
+func (e *Export) addSegment(p *Partition, s *segment.Segment, want offsetRange, visit func(record.Batch) error) error {
 	checker := s.NewChecker()
 	first, found, err := s.Find(want.from)
 	x, current := p.holes.expect(s)
 	if err != nil || !current {
-		return p.exportFailed(s, want, err)
+		return exportFailed(p, s, want, err)
 	}
 	if !found || first.Header.BaseOffset >= want.to {
 		return p.holes.errorIn(want.from, want.to)
 	}
 	slice, err := s.Slice(first.Pos, 0)
 	if err != nil {
-		return p.exportFailed(s, want, err)
+		return exportFailed(p, s, want, err)
 	}
 	e.files = append(e.files, slice)
 	file, _ := slice.File()
-	buf, release := borrowRecoveryBuffer(s.Size())
+	buf, release := borrowScanBuffer(s.Size())
 	defer release()
 	p.withEpochs()(&x)
 	checker.Seek(first)
@@ -151,14 +151,14 @@ func (p *Partition) exportSegment(s *segment.Segment, want offsetRange, e *Expor
 	case refused != nil:
 		return refused
 	case err != nil || s.Retired() || !checker.Valid():
-		return p.exportFailed(s, want, err)
+		return exportFailed(p, s, want, err)
 	}
 	e.Parts = append(e.Parts, io.NewSectionReader(file, first.Pos, end-first.Pos))
 	return p.holes.errorIn(want.from, want.to)
 }
 
 // exportFailed records the damage behind an error, and returns the error to report. err is nil if the segment has changed.
-func (p *Partition) exportFailed(s *segment.Segment, want offsetRange, err error) error {
+func exportFailed(p *Partition, s *segment.Segment, want offsetRange, err error) error {
 	if errors.Is(err, errNewHole) {
 		err = s.Examine(nil, p.withEpochs())
 	}
@@ -171,26 +171,32 @@ func (p *Partition) exportFailed(s *segment.Segment, want offsetRange, err error
 	return p.log.ioFailed(err)
 }
 
-func (p *Partition) writtenAt(s *segment.Segment) (time.Time, error) {
-	_, _, _ = s.MaxTime() // LastAppend needs it, and appends must not wait while it is read from the disk
-	p.mu.Lock()           // files are renamed under this lock
-	defer p.mu.Unlock()
-	if s.Retired() {
-		return time.Time{}, seglog.ErrChanged
-	}
-	return s.LastAppend()
+// StartPointAt returns the StartPoint for another copy of a tiered log. The offset must lie between two batches that
+// the tier reaches, or be the local start.
+func (p *Partition) StartPointAt(offset int64) (start StartPoint, err error) {
+	err = p.readConsistent(func(v *view) error {
+		mark, ok := p.TierMark()
+		if !ok || offset < v.local || offset > min(max(mark.End, v.local), v.b.LogEnd) {
+			return fmt.Errorf("%s cannot be continued from offset %d: %w", p.log.name(), offset, kerr.OffsetNotAvailable)
+		}
+		start = StartPoint{Tier: mark.Tier, LogStart: v.b.LogStart, Offset: offset}
+		start.Snapshot, err = v.snapshot(offset)
+		return err
+	}, func() {})
+	start.Epochs = p.EpochsBelow(offset)
+	return start, err
 }
 
-// NewestTime returns the time that the age of a segment is counted from: its largest timestamp, or the time of its last
-// write if that timestamp is missing or later.
-func (p *Partition) NewestTime(s *segment.Segment) (time.Time, error) {
-	written, err := p.writtenAt(s)
+// snapshot returns the producers at an offset. It refuses to replay across damage.
+func (v *view) snapshot(offset int64) ([]byte, error) {
+	s := v.from(offset)[0]
+	v.use(s)
+	producers, err := v.p.history.producersForStart(offset)
 	if err != nil {
-		return written, err
+		return nil, err
 	}
-	newest, err := p.holes.newestTime(s)
-	if newest < 0 || newest > written.UnixMilli() {
-		return written, err
+	if damage := v.p.holes.in(s.Base(), offset); len(damage) > 0 && s.Base() < offset {
+		return nil, &DamageError{damage[0]}
 	}
-	return time.UnixMilli(newest), err
+	return producers.AppendSnapshot(nil), nil
 }

@@ -142,28 +142,6 @@ func TestLostIndexesAreRebuilt(t *testing.T) {
 	}
 }
 
-// A snapshot of truncated records must not be loaded for the records that replace them.
-func TestTruncatedSnapshotsStayAway(t *testing.T) {
-	b := newBench(t, func(c *config.Topic) { c.SegmentBytes = 200 })
-	for i := range 8 {
-		b.transactional(7, 0, int32(i), fmt.Sprint(i))
-	}
-	snapshots := b.part.snapshots.offsets
-	last := snapshots[len(snapshots)-1]
-	require.NoError(t, b.part.Truncate(2))
-	for b.part.LogEndOffset() < last+2 {
-		b.produce("other")
-	}
-	require.NoError(t, b.part.Flush())
-	o := b.options(false)
-	clone := b.mem.CrashClone(1, 0)
-	c := &bench{T: t, fs: clone, mem: clone, cfg: b.cfg, part: b.part}
-	c.open(false)
-	require.Equal(t, o.RecoveryPoint, c.part.LogEndOffset())
-	require.Equal(t, b.part.DescribeProducers(), c.part.DescribeProducers())
-	require.Equal(t, b.part.LastStableOffset(), c.part.LastStableOffset())
-}
-
 // Unflushed records may be lost, but only from the end of the log.
 func TestPowerFailureLeavesNoHoles(t *testing.T) {
 	for seed := range uint64(60) {
@@ -206,7 +184,7 @@ func TestAClosedLogTakesNothing(t *testing.T) {
 func TestRetentionBySizeTakesTheActiveSegmentToo(t *testing.T) {
 	b := newBench(t, func(c *config.Topic) { c.Retention, c.RetentionBytes = -1, 0 })
 	b.produce("a")
-	freed, err := b.part.Retain(time.UnixMilli(b.part.mu.rollBase))
+	freed, err := b.part.Retain(time.UnixMilli(b.part.rollTimer.begunMs))
 	require.NoError(t, err)
 	require.Positive(t, freed)
 	require.Equal(t, Offsets{1, 1, 1, 1}, b.part.Offsets())

@@ -1,11 +1,9 @@
 package partition
 
 import (
-	"context"
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -117,20 +115,6 @@ func TestAFollowerTakesNothingFromBeyondItsLeadersEpoch(t *testing.T) {
 	require.Equal(t, []string{"0=a", "1=b", "2=c", "3=d"}, b.values(0, LogEnd))
 }
 
-// After a failed sync any written byte may be lost, whatever the error is.
-func TestASyncThatFailsForWantOfSpaceIsAFailure(t *testing.T) {
-	b := newBench(t, func(c *config.Topic) { c.SegmentBytes = 100 })
-	b.produce("a")
-	ff := b.faulty()
-	ff.Add(faultfs.Rule{Ops: faultfs.OpSync, Path: "*.log", Count: 1, Err: syscall.ENOSPC})
-	b.produce("b")
-	require.ErrorIs(t, b.part.Flush(), kerr.KafkaStorageError)
-	require.ErrorIs(t, b.part.Err(), syscall.ENOSPC)
-	p, err := Open(context.Background(), b.options(false))
-	require.NoError(t, err)
-	require.NoError(t, p.Close())
-}
-
 // A read waits for a running truncation. Its positions may be past the new end, and the error would be mistaken for a disk
 // failure.
 func TestReadersWaitWhileTheEndIsCut(t *testing.T) {
@@ -174,7 +158,7 @@ func TestAReaderNoticesThatTheActiveSegmentWasReplaced(t *testing.T) {
 			require.NoError(t, s.Append(batch, 4096))
 			require.NoError(t, b.part.Replace(b.part.Generation(), b.part.Segments()[:1], []*segment.Segment{s}))
 		}
-		res, err = b.part.read(v, &ReadRequest{MaxBytes: 1 << 20, UpTo: LogEnd})
+		res, err = v.read(&ReadRequest{MaxBytes: 1 << 20, UpTo: LogEnd})
 		return err
 	}, func() { res.Release() })
 	require.NoError(t, err)

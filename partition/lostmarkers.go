@@ -133,8 +133,8 @@ func (m *markerSearch) run(open []producer.Info) error {
 		m.placed = found
 		return nil
 	}
-	m.p.checks.rebuilding.Lock()
-	defer m.p.checks.rebuilding.Unlock()
+	m.p.rebuilding.Lock()
+	defer m.p.rebuilding.Unlock()
 	if err := m.loadIndex(holes[i]); err != nil {
 		return err
 	}
@@ -180,7 +180,7 @@ func (m *markerSearch) decide(txn producer.Info) error {
 		m.placed[abort.LastOffset] = marker(m.lost(abort.FirstOffset))
 		return nil
 	}
-	next, err := m.p.sequelOf(txn, m.d)
+	next, err := m.sequelOf(txn)
 	switch commit, decided := m.decided[txn.ProducerID]; {
 	case err != nil || next.continues:
 	case decided:
@@ -222,7 +222,8 @@ type sequel struct {
 	continues, separate bool
 }
 
-func (p *Partition) sequelOf(txn producer.Info, d Damage) (q sequel, err error) {
+func (m *markerSearch) sequelOf(txn producer.Info) (q sequel, err error) {
+	p, d := m.p, m.d
 	p.mu.Lock()
 	now, known := p.producers.get(txn.ProducerID)
 	end := p.LogEndOffset()
@@ -267,4 +268,42 @@ func (p *Partition) sequelOf(txn producer.Info, d Damage) (q sequel, err error) 
 	abort, indexed := nextAbort(index, txn, d.To)
 	q.aborts, q.separate = true, !indexed || abort.FirstOffset >= d.From
 	return q, err
+}
+
+const (
+	// markerBytes is the size of every transaction marker.
+	markerBytes = 78
+	// maxBadBytes bounds the holes whose bytes are examined. Larger ones have hardly kept all their headers.
+	maxBadBytes = 16 << 20
+)
+
+// markersInBadBytes returns the markers of a hole by their offsets. ok is false unless its bytes prove that these are all: the headers
+// must account for every offset, and a batch with the size of a marker must be within one bit of its checksum.
+func markersInBadBytes(bad []byte, h segment.Hole) (markers map[int64]record.Batch, ok bool) {
+	markers = map[int64]record.Batch{}
+	next := h.From
+	for b, err := range record.Split(bad) {
+		if err != nil || b.BaseOffset() != next || (len(b) == markerBytes && !correctOneBit(b)) {
+			return nil, false
+		}
+		if len(b) == markerBytes && b.IsControl() {
+			markers[next] = b
+		}
+		next = b.NextOffset()
+	}
+	return markers, next == h.To
+}
+
+func correctOneBit(b record.Batch) bool {
+	if b.VerifyCRC() == nil {
+		return true
+	}
+	for i := range 8 * len(b) {
+		b[i/8] ^= 1 << (i % 8)
+		if b.VerifyCRC() == nil {
+			return true
+		}
+		b[i/8] ^= 1 << (i % 8)
+	}
+	return false
 }

@@ -48,8 +48,8 @@ func (k *manifestKeeper) init(mu sync.Locker, log *localLog, holes *holeTracker,
 func (k *manifestKeeper) markDue()    { k.due.Store(true) }
 func (k *manifestKeeper) isDue() bool { return k.due.Load() }
 
-// needsFlush is isDue for the journal, whose syncs would keep that Flush from ever coming. A running swap does not count, because the stored
-// manifest fits both of its outcomes.
+// needsFlush is isDue for the journal. Such a log syncs its writes with a Flush, which also writes the manifest. A running swap does not count,
+// because the stored manifest fits both of its outcomes.
 func (k *manifestKeeper) needsFlush() bool { return k.due.Load() && !k.swapping.Load() }
 
 func (k *manifestKeeper) deletedBelow() int64          { return k.deletedEnd.Load() }
@@ -155,7 +155,7 @@ func (k *manifestKeeper) describeDuring(s *swap, tiered bool) *manifest {
 	m := k.describeSyncedLocked()
 	// Any other swap is going to be refused.
 	if s != nil && s.generation == k.log.Generation() && !slices.ContainsFunc(s.old, (*segment.Segment).Retired) {
-		end, sealed := k.log.nextBase(s.old[len(s.old)-1].Base())
+		end, sealed := k.log.nextBase(s.last().Base())
 		if !sealed {
 			end = math.MaxInt64
 		}

@@ -237,7 +237,7 @@ func TestACommittedReadDoesNotLookAtEveryLaterSegment(t *testing.T) {
 	}
 	for i, offset := range []int64{0, 160, 0, 1, 100, 161, 250} {
 		v := &view{p: b.part, b: b.part.log.bounds(), generation: b.part.Generation()}
-		res, err := b.part.read(v, &ReadRequest{Offset: offset, MaxBytes: 200, UpTo: LastStable, WithAborted: true})
+		res, err := v.read(&ReadRequest{Offset: offset, MaxBytes: 200, UpTo: LastStable, WithAborted: true})
 		require.NoError(t, err)
 		require.Equal(t, offset < 150, len(res.Aborted) == 1)
 		res.Release()

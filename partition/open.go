@@ -1,16 +1,11 @@
 package partition
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math"
-	"math/rand/v2"
-	"os"
 	"slices"
-	"time"
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
@@ -25,34 +20,12 @@ func Open(ctx context.Context, o Options) (*Partition, error) {
 	if o.FS == nil {
 		o.FS = vfs.OS{}
 	}
-	p := &Partition{
-
-		setAside: o.SetAside,
-	}
-	p.asOwner = segmentOwner{&p.holes, &p.manifest, &p.upkeep, o.Damaged}
-	p.log.init(&o, &p.asOwner)
-	p.snapshots.log = &p.log
-	p.erasure.init(&p.log)
-	p.manifest.init(&p.mu, &p.log, &p.holes, &p.epochs, &p.synced, &p.erasure, &p.kept)
-	p.points.init(&p.log, &p.holes, &p.producers, o.PointDue)
-	p.holes.init(&p.log)
-	p.history.init(&p.log, &p.holes, &p.snapshots)
-	p.producers.init(&p.log, &p.holes, &p.history, &p.snapshots, &o)
-	p.epochs.init(&p.log, &p.holes)
-	p.upkeep.init(&p.log, o.NeedsUpkeep)
-	err := opener{p}.open(ctx, &o)
+	p := newPartition(&o)
+	start := &opener{Options: o, p: p}
+	err := start.load(ctx)
 	if err == nil {
-		err = opener{p}.finishDamage(ctx)
+		err = start.finish(ctx)
 	}
-	if err == nil && o.Original != nil {
-		o.Original.mu.Lock()
-		p.producers.catchUpWith(&o.Original.producers)
-		o.Original.mu.Unlock()
-	}
-	if err == nil {
-		openUnverified(p, p.checks.opening.skipped, p.checks.opening.otherFiles)
-	}
-	p.checks.opening = nil
 	p.holes.endOpen()
 	if err != nil {
 		p.log.release()
@@ -61,151 +34,244 @@ func Open(ctx context.Context, o Options) (*Partition, error) {
 	return p, nil
 }
 
-// opener loads and recovers a log that nobody else uses yet.
-type opener struct{ *Partition }
+// opener has what one step of Open passes on to the next. Nobody else uses the log yet.
+type opener struct {
+	Options
+	p *Partition
+	// manifest may be made from the summary. It is nil if nothing is left of either, as in a log that Apache Kafka has written.
+	manifest *manifest
+	// otherFiles has the names in the folder that belong to no segment.
+	otherFiles []string
+	// knownDamage is what the manifest lists, unless that is made from the summary, which has only suspects.
+	knownDamage          [][2]int64
+	epochFileIsWrong     bool
+	logStart, localStart int64
+	recovery             recovery
+	// skipped has the offsets that a recovery would have scanned without the durable point.
+	skipped offsetRange
+}
 
-func (p opener) open(ctx context.Context, o *Options) (err error) {
+// load gives the order. What the log must hold is settled before a batch is read, because only that tells a torn tail from damage. What
+// follows from the batches comes last, when the log end is known.
+func (o *opener) load(ctx context.Context) error {
+	p := o.p
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.mu.rollBase = time.Now().UnixMilli()
-	p.synced.init(&p.log, o.RecoveryPoint)
-	p.mu.jitter = rand.Float32()
-	m, err := p.openFiles(o)
+	if err := o.readFolder(); err != nil {
+		return err
+	}
+	o.logStart, o.localStart = o.findStarts(p.FirstSegmentBase())
+	if err := o.setExpectations(); err != nil {
+		return err
+	}
+	epochsUncheckedFrom, err := o.prepareEpochs()
 	if err != nil {
 		return err
-	}
-	logStart, start := reconcileStarts(o.LogStartOffset, p.FirstSegmentBase(), m, &p.log, o.Config.Tier.Enabled)
-	if err := p.expect(m, o, start); err != nil {
-		return err
-	}
-	if known := p.checks.opening; known.hasPoint {
-		if known.point, err = p.points.open(!known.afterKafka && len(p.holes.expectedLost()) == 0); err != nil {
-			return err
-		}
 	}
 	// A clean stop leaves no provisional segment, so one proves that the stop was unclean.
 	o.CleanShutdown = o.CleanShutdown && !p.log.Active().Provisional()
-	p.log.resetBoundsLocked(&bounds{Offsets: Offsets{LogStart: start, HighWatermark: start, LastStable: start, LogEnd: start}})
-	doubtFrom, err := p.doubtEpochs(m, logStart, start)
+	if !o.CleanShutdown && o.Recoveries != nil && p.log.Size() >= tinyLog {
+		o.Recoveries <- struct{}{}
+		defer func() { <-o.Recoveries }()
+	}
+	end, replayedFrom, err := o.findEnd(ctx)
 	if err != nil {
 		return err
 	}
-	var end int64
-	scannedFrom := model.NoOffset
-	if o.CleanShutdown {
-		end, err = p.findEnd(m)
-	} else {
-		if o.Recoveries != nil && p.log.Size() >= tinyLog {
-			o.Recoveries <- struct{}{}
-			defer func() { <-o.Recoveries }()
-		}
-		unsyncedFrom := p.log.From(max(p.RecoveryPoint(), start))[0].Base()
-		if end, err = p.recover(ctx, start); err == nil {
-			err = p.syncRecovered() // mutant: unsynced-recovery
-		}
-		scannedFrom = p.checks.opening.scannedFrom
-		p.checks.opening.skipped = offsetRange{unsyncedFrom, scannedFrom}
-	}
-	if err != nil {
+	o.publishBounds(end)
+	if err := o.findLost(); err != nil {
 		return err
 	}
-	if end < start { // the log start was moved by DeleteRecords beyond what survived
-		if err := errors.Join(p.points.discardLocked(everywhere), p.manifest.remove()); err != nil {
-			return err
-		}
-		paths, err := p.log.StartAt(start)
-		p.upkeep.removeLaterLocked(paths)
-		if err != nil {
-			return err
-		}
-		end, scannedFrom = start, model.NoOffset
+	if err := o.finishEpochs(epochsUncheckedFrom); err != nil {
+		return err
 	}
-	o.LogStartOffset = logStart
-	return p.finishOpen(o, start, end, scannedFrom, doubtFrom)
+	return o.loadProducers(replayedFrom)
 }
 
-// finishDamage handles the damage that has ended since the last run, and that which only this Open can know of.
-func (p opener) finishDamage(ctx context.Context) error {
-	if err := p.adoptPutBack(ctx); err != nil || !p.checks.opening.endInDoubt || !p.holes.any() {
+// readFolder completes what a crash has interrupted, and lets each owner read its files.
+func (o *opener) readFolder() (err error) {
+	p := o.p
+	if o.manifest, err = p.manifest.read(); err != nil {
 		return err
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	// Nothing else tells the next Open of a hole at the end.
-	if err := p.log.SyncProvisional(); err != nil {
+	if err := o.openSegments(); err != nil {
 		return err
 	}
-	return p.manifest.storeDurably(p.manifest.describeLocked(p.LogEndOffset()))
-}
-
-// openFiles lists the segments, and reads the manifest and the leader epochs. The manifest is nil if nothing is left of it.
-func (p opener) openFiles(o *Options) (*manifest, error) {
-	m, err := p.manifest.read()
-	if err != nil {
-		return nil, err
-	}
-	_, ifEmpty := reconcileStarts(o.LogStartOffset, 0, m, &p.log, false)
-	others, err := p.openSegments(m, ifEmpty)
-	if err != nil {
-		return nil, err
-	}
-	p.checks.opening = &opening{synced: o.RecoveryPoint, endInDoubt: o.EndInDoubt, progress: o.Progress, otherFiles: others}
-	p.checks.opening.hasPoint = slices.Contains(others, seglog.PointFile)
+	names := o.otherFiles
 	p.holes.beginOpen()
-	p.snapshots.find(others)
-	p.manifest.adoptSamples(m)
-	if err := p.synced.removeIDsAtOpen(others); err != nil {
-		return nil, err
+	p.snapshots.find(names)
+	p.manifest.adoptSamples(o.manifest)
+	if err := p.synced.removeIDsAtOpen(names); err != nil {
+		return err
 	}
-	p.kept.init(&p.log, others)
-	summary, hasSummary, err := p.manifest.findSummary(others)
-	if err = errors.Join(err, p.log.findTierMark(others, m)); err != nil {
-		return nil, err
+	p.kept.init(&p.log, names)
+	summary, hasSummary, err := p.manifest.findSummary(names)
+	if err = errors.Join(err, p.log.findTierMark(names, o.manifest)); err != nil {
+		return err
 	}
-	if slices.Contains(others, restartFile) {
-		return nil, p.completeRestart()
+	if slices.Contains(names, restartFile) { // The manifest and the epoch file describe the log that the plan drops.
+		o.manifest = nil
+		return completeRestartLocked(p)
 	}
-	p.erasure.adopt(m)
-	if p.checks.opening.epochFileWrong, err = p.epochs.load(m, slices.Contains(others, epochFile), p.RecoveryPoint()); err != nil {
-		return nil, err
+	p.erasure.adopt(o.manifest)
+	if o.epochFileIsWrong, err = p.epochs.load(o.manifest, slices.Contains(names, epochFile), o.RecoveryPoint); err != nil {
+		return err
 	}
-	if m == nil && hasSummary { // mutant: ignore-summary
-		m = p.manifest.fromSummary(summary)
+	if o.manifest != nil {
+		o.knownDamage = o.manifest.Damage
 	}
-	return m, nil
+	if o.manifest == nil && hasSummary { // mutant: ignore-summary
+		o.manifest = p.manifest.fromSummary(summary)
+	}
+	return nil
 }
 
-// finishOpen publishes the bounds and loads the producers. If a recovery has rebuilt them up to the end, scannedFrom is where it began.
-// doubtFrom is the result of doubtEpochs. start is the local start, and o.LogStartOffset the log start.
-func (p opener) finishOpen(o *Options, start, end, scannedFrom, doubtFrom int64) error {
-	hw := min(max(o.HighWatermark, start), end)
-	active := p.log.Active()
-	p.log.resetBoundsLocked(&bounds{Offsets: Offsets{LogStart: o.LogStartOffset, HighWatermark: hw, LastStable: hw, LogEnd: end}, activeBase: active.Base(), endPos: active.Size()})
+// findStarts takes the higher of the checkpoint and the manifest, because either may be older than a deletion.
+//
+// The first segment counts only if nothing else says where the disk begins. Say that the log starts at 0, and that segment 0 is lost. If it
+// started at segment 100 instead, the loss would pass for retention, and the other replicas would delete their copies of 0 to 99. In a tiered
+// topic the first segment never counts, because the tier would be deleted too.
+func (o *opener) findStarts(firstSegment int64) (logStart, localStart int64) {
+	mark, hasMark := o.p.log.tierMark()
+	localStart = max(0, o.LogStartOffset)
+	if o.manifest != nil {
+		localStart = max(localStart, o.manifest.Start)
+	}
+	stated := o.manifest != nil || hasMark || o.Config.Tier.Enabled // mutant: ignore-lost-start
+	if !stated {
+		localStart = max(localStart, firstSegment)
+	}
+	if !hasMark || localStart > mark.LocalStart {
+		return localStart, localStart
+	}
+	return max(mark.LogStart, o.LogStartOffset), mark.LocalStart
+}
+
+// setExpectations notes what the log must hold, and which of that is missing.
+func (o *opener) setExpectations() (err error) {
+	p, m, r := o.p, o.manifest, &o.recovery
+	*r = recovery{p: p, start: o.localStart, synced: o.RecoveryPoint, endInDoubt: o.EndInDoubt, progress: o.Progress}
+	r.afterKafka = m == nil && o.AfterKafka
+	if m != nil {
+		r.listedEnd, r.synced = m.End, max(m.End, o.RecoveryPoint)
+	}
+	p.holes.expectTornFrom(p.log.Active().Base())
+	if err := p.manifest.compareWithFiles(m, o.localStart, r.synced, o.AfterKafka); err != nil {
+		return err
+	}
+	// A log with known damage is scanned as if there were no durable point, because what is derived across a hole may be wrong.
+	if slices.Contains(o.otherFiles, seglog.PointFile) {
+		r.point, err = p.points.open(!r.afterKafka && len(p.holes.expectedLost()) == 0)
+	}
+	// The log counts as empty until its end is known.
+	start := o.localStart
+	p.log.resetBoundsLocked(&bounds{Offsets: Offsets{LogStart: start, HighWatermark: start, LastStable: start, LogEnd: start}})
+	return err
+}
+
+// prepareEpochs precedes the scan, which takes a batch with another epoch than that on record for damaged. It returns the offset from
+// which the epochs have yet to be compared with the batches (epochs_check.go).
+func (o *opener) prepareEpochs() (uncheckedFrom int64, err error) {
+	p := o.p
+	if p.epochs.forgetIfOutdated(o.manifest, o.logStart, o.localStart) {
+		o.epochFileIsWrong = true
+		p.manifest.markDue()
+	}
+	// The log of another program is left to the scrub.
+	if o.manifest == nil { // mutant: trust-unlisted-epochs
+		return math.MaxInt64, nil
+	}
+	// A summary has no epochs, and leaves storedEnd at 0.
+	return p.epochs.checkBeforeRecovery(offsetRange{max(o.localStart, p.manifest.storedEnd()), o.recovery.synced}, o.epochFileIsWrong)
+}
+
+// findEnd returns the log end (recover.go). If a scan has brought the producers there, replayedFrom is where it began, and otherwise -1.
+func (o *opener) findEnd(ctx context.Context) (end, replayedFrom int64, err error) {
+	p := o.p
+	replayedFrom = model.NoOffset
+	if o.CleanShutdown {
+		end, err = o.recovery.afterCleanStop(o.manifest)
+	} else {
+		unsyncedFrom := p.log.From(max(o.RecoveryPoint, o.localStart))[0].Base()
+		end, err = o.recovery.afterCrash(ctx)
+		replayedFrom = o.recovery.scannedFrom
+		o.skipped = offsetRange{unsyncedFrom, replayedFrom}
+	}
+	if err != nil || end >= o.localStart {
+		return end, replayedFrom, err
+	}
+	// DeleteRecords syncs no record. Say that it has moved the log start to 150, and that only the offsets below 120 have survived. All of
+	// those are deleted, so the log begins again at 150.
+	if err := errors.Join(p.points.discardLocked(everywhere), p.manifest.remove()); err != nil {
+		return 0, 0, err
+	}
+	renamedFiles, err := p.log.StartAt(o.localStart)
+	p.upkeep.removeLaterLocked(renamedFiles)
+	return o.localStart, model.NoOffset, err
+}
+
+// publishBounds clamps the checkpoints to the log. They are written at other times than the records, so they may lie on either side.
+func (o *opener) publishBounds(end int64) {
+	p := o.p
+	hw, active := min(max(o.HighWatermark, o.localStart), end), p.log.Active()
+	offsets := Offsets{LogStart: o.logStart, HighWatermark: hw, LastStable: hw, LogEnd: end}
+	p.log.resetBoundsLocked(&bounds{Offsets: offsets, activeBase: active.Base(), endPos: active.Size()})
 	p.synced.openedLocked(o.CleanShutdown, o.AfterKafka)
 	p.epochs.fitToBounds()
-	if p.GapsBelow() == math.MaxInt64 { // Any other offset above the end shows that the copy of a compacted log is unfinished.
+	// Without a manifest, the gaps that the log has now are legitimate. A manifest's limit may stay above the end: it shows that the copy of
+	// a compacted log is unfinished.
+	if p.GapsBelow() == math.MaxInt64 {
 		p.holes.setGapsBelow(end)
 	}
-	if err := p.findLost(); err != nil {
+}
+
+// findLost reads the segments in which the manifest shows damage, so that their holes are known before the first read. All other segments
+// below the recovery point stay unread, until a reader or the scrub comes to them.
+func (o *opener) findLost() error {
+	p := o.p
+	p.holes.expectTornFrom(math.MaxInt64)
+	epochs, examined := p.epochs.onRecord(), map[*segment.Segment]bool{}
+	for _, h := range p.holes.expectedLost() {
+		if h.To <= p.LocalStart() {
+			continue
+		}
+		// A file that was put back divides a range among several segments.
+		for segs := p.log.From(max(p.LocalStart(), min(h.From, h.To-1))); len(segs) > 0 && segs[0].Base() < h.To; segs = segs[1:] {
+			if examined[segs[0]] {
+				continue
+			}
+			examined[segs[0]] = true
+			if err := segs[0].Examine(nil, func(x *segment.Expect) { x.Epoch = epochs }); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (o *opener) finishEpochs(uncheckedFrom int64) error {
+	epochs := &o.p.epochs
+	if err := epochs.checkAfterRecovery(uncheckedFrom); err != nil {
 		return err
 	}
-	if err := p.epochs.checkAfterRecovery(doubtFrom); err != nil {
+	if err := epochs.readOldest(o.localStart); err != nil {
 		return err
 	}
-	if err := p.epochs.readOldest(start); err != nil {
-		return err
-	}
-	if err := p.epochs.doubtStartsAfterHoles(max(start, p.manifest.storedEnd())); err != nil {
-		return err
-	}
+	return epochs.doubtStartsAfterHoles(max(o.localStart, o.p.manifest.storedEnd()))
+}
+
+// loadProducers runs for an empty log too, because the last batches may be retried after retention has deleted them.
+func (o *opener) loadProducers(replayedFrom int64) error {
+	p := o.p
+	hw, end := p.HighWatermark(), p.LogEndOffset()
+	// A snapshot or a point may have outlived its records, and new ones are going to take those offsets.
 	if err := errors.Join(p.snapshots.dropAbove(end), p.points.discardSaved(above(end))); err != nil {
 		return err
 	}
-	// Even an empty log has producers, because the last batches may be retried. A replay from the recovery's own snapshot would only
-	// read the log a second time.
-	pt := p.usablePoint()
-	otherStart := len(p.snapshots.between(0, scannedFrom)) != len(p.snapshots.between(0, hw)) || (pt != nil && pt.End > hw)
-	if scannedFrom == model.NoOffset || p.holes.any() || otherStart {
+	// The producers of the scan serve if a reload would begin at the same place, and only read the log a second time.
+	pt := o.recovery.usablePoint()
+	otherStart := len(p.snapshots.between(0, replayedFrom)) != len(p.snapshots.between(0, hw)) || (pt != nil && pt.End > hw)
+	if replayedFrom == model.NoOffset || p.holes.any() || otherStart {
 		if err := p.producers.reload(&p.points, hw, end); err != nil {
 			return err
 		}
@@ -217,99 +283,33 @@ func (p opener) finishOpen(o *Options, start, end, scannedFrom, doubtFrom int64)
 	return nil
 }
 
-func (p opener) doubtEpochs(m *manifest, logStart, start int64) (from int64, err error) {
-	o := p.checks.opening
-	if p.epochs.forgetIfOutdated(m, logStart, start) {
-		o.epochFileWrong = true
-		p.manifest.markDue()
+// finish has the steps that take the locks themselves.
+func (o *opener) finish(ctx context.Context) error {
+	p := o.p
+	if err := o.adoptPutBack(ctx); err != nil {
+		return err
 	}
-	if m == nil { // the log of another program is left to the scrub; mutant: trust-unlisted-epochs
-		return math.MaxInt64, nil
-	}
-	return p.epochs.checkBeforeRecovery(offsetRange{max(start, p.manifest.storedEnd()), o.synced}, o.epochFileWrong)
-}
-
-// openSegments is seglog.Open without the segments that compaction has merged into another one. They would serve deleted keys,
-// and hide the rest of the merged segment. m may be nil.
-func (p opener) openSegments(m *manifest, ifEmpty int64) (others []string, err error) {
-	log := &p.log
-	others, err = log.openSegments(ifEmpty, &p.mu.Mutex)
-	if err != nil || m == nil {
-		return others, err
-	}
-	if err := cmp.Or(m.refuseOlderSegments(log), m.refuseNewerSegments(log, others)); err != nil {
-		return nil, err
-	}
-	outdated := m.overlapping(log)
-	if len(outdated) == 0 {
-		return others, nil
-	}
-	log.Retire()
-	for _, s := range outdated {
-		if err := p.leaveOut(s, log.From(s.Base())[1].Base()); err != nil {
-			return nil, err
-		}
-	}
-	if err := log.syncFolder(); err != nil {
-		return nil, err
-	}
-	return log.openSegments(ifEmpty, &p.mu.Mutex)
-}
-
-// leaveOut sets a segment aside, because it may also be one that was given up as lost and has been found again.
-func (p opener) leaveOut(s *segment.Segment, end int64) error {
-	if p.setAside != nil && s.Size() > 0 {
-		f, err := p.log.fs().Open(s.LogPath(), os.O_RDONLY, 0)
-		if err != nil {
-			return err
-		}
-		if err := errors.Join(p.setAside(s.Base(), end, io.NewSectionReader(f, 0, s.Size()), s.Size()), f.Close()); err != nil {
+	if o.EndInDoubt && p.holes.any() {
+		if err := o.saveHoleAtEnd(); err != nil {
 			return err
 		}
 	}
-	return p.log.fs().Rename(s.LogPath(), s.Path(keptSuffix))
-}
-
-// adoptPutBack finds batches where the manifest has damage. Indexes and producers were derived without them, so it corrects those
-// as a repair does. The manifest changes only afterwards, so a crash repeats this.
-func (p opener) adoptPutBack(ctx context.Context) error {
-	var last *segment.Segment
-	for _, d := range p.checks.opening.knownDamage {
-		for _, s := range p.log.From(d[0]) {
-			if s.Base() >= d[1] {
-				break
-			}
-			found, ok, err := s.Find(d[0])
-			if ok && found.Header.BaseOffset < d[1] && s != last {
-				last, err = s, p.deriveAgain(ctx, s)
-			}
-			if err != nil {
-				return err
-			}
-		}
+	if original := o.Original; original != nil {
+		original.mu.Lock()
+		p.producers.catchUpWith(&original.producers)
+		original.mu.Unlock()
 	}
+	openUnverified(p, o.skipped, o.otherFiles)
 	return nil
 }
 
-func (p opener) deriveAgain(ctx context.Context, s *segment.Segment) error {
-	producers, err := p.history.producersAt(s.Base())
-	if err != nil {
+// saveHoleAtEnd follows leaveRoomForMarkers. The next Open is not told that the end is in doubt, so only the manifest can show it that hole.
+func (o *opener) saveHoleAtEnd() error {
+	p := o.p
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if err := p.log.SyncProvisional(); err != nil {
 		return err
 	}
-	x, _ := p.holes.expect(s) // nothing else changes the log yet
-	r := repair{p: p.Partition, want: offsetRange{s.Base(), x.End}, end: x.End, generation: p.Generation(), producers: producers}
-	return r.correctFrom(ctx, s.Base())
-}
-
-func (p opener) expect(m *manifest, o *Options, start int64) error {
-	opening := p.checks.opening
-	p.holes.expectTornFrom(p.log.Active().Base())
-	opening.afterKafka = m == nil && o.AfterKafka
-	if m != nil {
-		opening.end, opening.synced = m.End, max(m.End, o.RecoveryPoint)
-	}
-	if p.manifest.exists() {
-		opening.knownDamage = m.Damage
-	}
-	return p.manifest.compareWithFiles(m, start, opening.synced, o.AfterKafka)
+	return p.manifest.storeDurably(p.manifest.describeLocked(p.LogEndOffset()))
 }

@@ -1,118 +1,75 @@
 package partition
 
 import (
-	"errors"
 	"io"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/base/vfs"
-	"github.com/kbroker/kbroker/partition/seglog"
-	"github.com/kbroker/kbroker/partition/segment"
 )
 
-// Partition is one replica's log. All methods are safe for concurrent use. Readers take no lock.
+// Partition is one replica's log. All methods are safe for concurrent use.
+//
+// Its state belongs to the owners below, and only an owner's own files use its fields. Partition has the locks, and says in which order the
+// owners act. No owner knows the Partition.
 type Partition struct {
 	log       localLog
 	holes     holeTracker
 	epochs    leaderEpochs
-	points    points
-	producers producerState
-	history   producerHistory
-	upkeep    upkeep
-	asOwner   segmentOwner
-	setAside  func(from, to int64, batches io.Reader, size int64) error
-
-	manifest  manifestKeeper
-	kept      keptBytes
 	snapshots snapshotFiles
+	history   producerHistory
+	producers producerState
+	points    points
+	synced    syncState
+	erasure   erasureState
+	kept      keptBytes
+	manifest  manifestKeeper
+	upkeep    upkeep
+	rollTimer rollTimer
+	abortFree abortFreeCache
 
-	synced syncState
+	asOwner segmentOwner
+	// unverified is nil unless a recovery has skipped batches.
+	unverified atomic.Pointer[Unverified]
+	// setAside is Options.SetAside.
+	setAside func(from, to int64, batches io.Reader, size int64) error
 
-	checks  checks
-	erasure erasureState
+	// The locks are taken in this order: rebuilding, changing, mu.
 
-	// changing is held for every change other than an append, and for writing the epoch file. It may be held across syncs,
-	// because appends do not take it. Lock order: changing, then mu.
+	// rebuilding is held while indexes are derived again, or while a conclusion rests on them.
+	rebuilding sync.Mutex
+	// changing is held for a change of the sealed segments, the starts, the manifest, the epoch file or the journal's ID. Ordinary appends
+	// do not wait for it, so it is held across syncs.
 	changing sync.Mutex
-
-	// mu serialises all changes of the log and is held across writes. Only truncation holds it across syncs, and no append
-	// can run then anyway.
-	mu struct {
-		sync.Mutex
-		closed bool
-		// jitter is the active segment's share of segment.jitter.ms, in [0, 1). A share stays valid when the settings change.
-		jitter float32
-		// rollBase is when the active segment was begun, in Unix ms, for rolling by time when its records carry none.
-		rollBase int64
-		closing  *closing // nil before BeginClose
-	}
+	// mu is held for each append, each move of the bounds, and each rename of a segment. A method whose name ends in Locked needs it.
+	//
+	// The everyday work never holds it across a sync: an append, a roll, a flush, retention and a swap. Rare changes do, and appends wait for
+	// them: a truncation, a restart, a lowered log start, a download, a gap that a follower has to prepare for, the correction of indexes,
+	// producers or epochs, the first manifest of a damaged log, and Close.
+	mu sync.Mutex
+	// closing is nil before BeginClose. It and closed need mu.
+	closing *closing
+	closed  bool
 }
 
-// Dir returns the folder.
-func (p *Partition) Dir() string { return p.log.dir() }
-
-// Config returns the settings in effect.
-func (p *Partition) Config() *config.Topic { return p.log.config() }
-
-// SetConfig replaces the settings.
-func (p *Partition) SetConfig(c *config.Topic) {
-	if old := p.log.swapConfig(c); c.FlushInterval < old.FlushInterval { // records that are already written may be due now
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.upkeep.requestLocked()
-	}
-}
-
-// Offsets returns the bounds.
-func (p *Partition) Offsets() Offsets { return p.log.bounds().Offsets }
-
-// LogStartOffset is the first offset that can be read.
-func (p *Partition) LogStartOffset() int64 { return p.log.bounds().LogStart }
-
-// HighWatermark is the end of what is replicated.
-func (p *Partition) HighWatermark() int64 { return p.log.bounds().HighWatermark }
-
-// LastStableOffset is the end of what is replicated and decided.
-func (p *Partition) LastStableOffset() int64 { return p.log.bounds().LastStable }
-
-// LogEndOffset is the offset that the next record gets.
-func (p *Partition) LogEndOffset() int64 { return p.log.bounds().LogEnd }
-
-// RecoveryPoint is the end of what was synced.
-func (p *Partition) RecoveryPoint() int64 { return p.synced.recoveryPoint() }
-
-// FirstSegmentBase is the base offset of the first segment.
-func (p *Partition) FirstSegmentBase() int64 { return p.log.firstBase() }
-
-// Size is the number of bytes of the log.
-func (p *Partition) Size() int64 { return p.log.Size() }
-
-// Err returns why the partition is offline, nil when it is online.
-func (p *Partition) Err() error { return p.log.err() }
-
-// Fail takes the partition offline (partition.P4), for example when its disk has failed. The first cause is kept.
-func (p *Partition) Fail(cause error) { _ = p.log.fail(cause) }
-
-// setWatermarkLocked moves the high watermark, clamped to the log, and with it the last stable offset.
-func (p *Partition) setWatermarkLocked(b *bounds, hw int64) {
-	b.HighWatermark = min(max(hw, p.log.localStartOf(b)), b.LogEnd)
-	b.LastStable = p.producers.lastStable(b)
-}
-
-// RaiseHighWatermark is SetHighWatermark for concurrent callers. It never lowers the high watermark, so a late call with
-// an old value is harmless.
-func (p *Partition) RaiseHighWatermark(hw int64) bool {
-	if hw <= p.HighWatermark() {
-		return false
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	before := p.HighWatermark()
-	p.log.publishLocked(func(b *bounds) { p.setWatermarkLocked(b, max(hw, b.HighWatermark)) })
-	return p.HighWatermark() != before
+// newPartition connects the owners. Each knows only those before it.
+func newPartition(o *Options) *Partition {
+	p := &Partition{setAside: o.SetAside}
+	p.asOwner = segmentOwner{&p.holes, &p.manifest, &p.upkeep, o.Damaged}
+	p.log.init(o, &p.asOwner)
+	p.holes.init(&p.log)
+	p.epochs.init(&p.log, &p.holes)
+	p.snapshots.init(&p.log)
+	p.history.init(&p.log, &p.holes, &p.snapshots)
+	p.producers.init(&p.log, &p.holes, &p.history, &p.snapshots, o)
+	p.points.init(&p.log, &p.holes, &p.producers, o.PointDue)
+	p.synced.init(&p.log, o.RecoveryPoint)
+	p.erasure.init(&p.log)
+	p.manifest.init(&p.mu, &p.log, &p.holes, &p.epochs, &p.synced, &p.erasure, &p.kept)
+	p.upkeep.init(&p.log, o.NeedsUpkeep)
+	p.rollTimer.reset()
+	return p
 }
 
 // SetHighWatermark moves the high watermark, clamped to the log, and with it the last stable offset. It reports whether
@@ -128,6 +85,34 @@ func (p *Partition) SetHighWatermark(hw int64) bool {
 	return p.log.bounds().Offsets != before
 }
 
+// RaiseHighWatermark is SetHighWatermark for concurrent callers. It never lowers the high watermark, so a late call with
+// an old value is harmless.
+func (p *Partition) RaiseHighWatermark(hw int64) bool {
+	if hw <= p.HighWatermark() {
+		return false
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	before := p.HighWatermark()
+	p.log.publishLocked(func(b *bounds) { p.setWatermarkLocked(b, max(hw, b.HighWatermark)) })
+	return p.HighWatermark() != before
+}
+
+func (p *Partition) setWatermarkLocked(b *bounds, hw int64) {
+	b.HighWatermark = min(max(hw, p.log.localStartOf(b)), b.LogEnd)
+	b.LastStable = p.producers.lastStable(b)
+}
+
+// SetConfig replaces the settings.
+func (p *Partition) SetConfig(c *config.Topic) {
+	old := p.log.swapConfig(c)
+	if c.FlushInterval < old.FlushInterval { // Records that are already written may be due now.
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.upkeep.requestLocked()
+	}
+}
+
 // ExpireProducers forgets the producers that have been silent for longer than expiration, which replaces Options.ProducerIDExpiration.
 func (p *Partition) ExpireProducers(now time.Time, expiration time.Duration) {
 	p.mu.Lock()
@@ -135,108 +120,5 @@ func (p *Partition) ExpireProducers(now time.Time, expiration time.Duration) {
 	p.producers.expire(now, expiration)
 }
 
-// Flush makes everything durable that was appended before the call, and moves the recovery point there.
-func (p *Partition) Flush() error {
-	for done := false; !done; {
-		var err error
-		if done, err = p.flush(); err != nil {
-			return err
-		}
-	}
-	p.changing.Lock()
-	defer p.changing.Unlock()
-	p.manifest.update()
-	return nil
-}
-
-// WriteBack does most of the work of the next Flush at the caller's pace; see segment.Segment.WriteBack. That Flush reports any failure.
-func (p *Partition) WriteBack(more func(n int) bool) {
-	segs := p.log.Unsynced(p.synced.recoveryPoint())
-	for _, s := range segs[:max(0, len(segs)-1)] {
-		if err := s.WriteBack(more); errors.Is(err, segment.ErrSync) {
-			_ = p.log.fail(err)
-		}
-	}
-}
-
-// flush is one attempt of Flush. done is false if the log was truncated meanwhile, because unsynced records may then have
-// taken the synced offsets.
-func (p *Partition) flush() (done bool, err error) {
-	if err := p.Err(); err != nil {
-		return false, err
-	}
-	generation, point := p.log.Generation(), p.synced.journalPosition()
-	b := p.log.bounds() // read before the sync, which need not cover later appends
-	from, end := p.synced.recoveryPoint(), b.LogEnd
-	if end <= from {
-		p.synced.advanceJournaled(point, b)
-		return true, nil
-	}
-	if p.log.Active().Provisional() && p.changing.TryLock() {
-		p.manifest.draftAfterRoll(end)
-		p.changing.Unlock()
-	}
-	if err = p.snapshots.prepareSync(from); err == nil {
-		err = p.log.Sync(from)
-	}
-	if errors.Is(err, seglog.ErrChanged) {
-		return false, nil
-	}
-	if err == nil {
-		err = p.snapshots.sync(from)
-	}
-	if err == nil {
-		p.changing.Lock()
-		if err = p.Err(); err == nil {
-			err = p.saveEpochs()
-		}
-		p.changing.Unlock()
-	}
-	if err != nil {
-		return false, p.log.ioFailed(err)
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.log.Generation() != generation {
-		return false, nil
-	}
-	p.synced.flushedLocked(point, b)
-	return true, nil
-}
-
-// Abandon takes a log that is being deleted out of use. Reads in progress finish; later calls get ErrDeleted. Once it has returned,
-// nothing that is still running touches the folder (partition.P13).
-func (p *Partition) Abandon() {
-	p.mu.Lock()
-	p.mu.closed = true
-	p.Fail(ErrDeleted)
-	p.log.Retire()
-	p.mu.Unlock()
-	p.log.fs().Revoke(ErrDeleted)
-}
-
-// checks is the state of the detection of damage. Segments use it in the middle of any read, so none of it needs the log's locks.
-type checks struct {
-	// rebuilding is held while indexes are rebuilt. Lock order: rebuilding, then changing.
-	rebuilding sync.Mutex
-	opening    *opening // nil once Open has returned
-	abortFree  atomic.Pointer[abortFree]
-	unverified atomic.Pointer[Unverified]
-}
-
-// saveEpochs makes the epochs durable if their file lacks some. The caller holds changing, and appends go on.
-func (p *Partition) saveEpochs() error {
-	p.mu.Lock()
-	text := p.epochs.takeUnsaved()
-	p.mu.Unlock()
-	if text == nil {
-		return nil
-	}
-	if err := vfs.ReplaceFile(p.log.fs(), p.log.path(epochFile), text); err != nil {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.epochs.markUnsaved()
-		return err
-	}
-	return p.log.syncFolder()
-}
+// Fail takes the partition offline (partition.P4), for example when its disk has failed. The first cause is kept.
+func (p *Partition) Fail(cause error) { _ = p.log.fail(cause) }

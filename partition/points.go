@@ -98,11 +98,12 @@ func (b *bounds) uncovered(by *place) int64 {
 
 // sinceNewestLocked returns the bytes of the active segment that no point covers.
 func (ps *points) sinceNewestLocked() int64 {
+	b := ps.log.bounds()
 	if len(ps.recent) == 0 {
-		return ps.log.bounds().uncovered(ps.file.saved.Load())
+		return b.uncovered(ps.file.saved.Load())
 	}
 	newest := ps.recent[len(ps.recent)-1].place()
-	return ps.log.bounds().uncovered(&newest)
+	return b.uncovered(&newest)
 }
 
 func (ps *points) stateBytesLocked() int64 { return producerBytes * int64(ps.producers.count()) }

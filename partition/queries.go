@@ -4,8 +4,63 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/partition/epoch"
+	"github.com/kbroker/kbroker/partition/segment"
 )
+
+// The methods in this file only ask an owner. Those before LatestEpoch take no lock, and all of them answer for an offline log too.
+
+// Dir returns the folder.
+func (p *Partition) Dir() string { return p.log.dir() }
+
+// Config returns the settings in effect.
+func (p *Partition) Config() *config.Topic { return p.log.config() }
+
+// Offsets returns the bounds.
+func (p *Partition) Offsets() Offsets { return p.log.bounds().Offsets }
+
+// LogStartOffset is the first offset that can be read.
+func (p *Partition) LogStartOffset() int64 { return p.log.bounds().LogStart }
+
+// HighWatermark is the end of what is replicated.
+func (p *Partition) HighWatermark() int64 { return p.log.bounds().HighWatermark }
+
+// LastStableOffset is the end of what is replicated and decided.
+func (p *Partition) LastStableOffset() int64 { return p.log.bounds().LastStable }
+
+// LogEndOffset is the offset that the next record gets.
+func (p *Partition) LogEndOffset() int64 { return p.log.bounds().LogEnd }
+
+// LocalStart is the first offset that can be read from the disk. It is above the log start if the offsets between them
+// are only in tiered storage.
+func (p *Partition) LocalStart() int64 { return p.log.localStart() }
+
+// RecoveryPoint is the end of what was synced.
+func (p *Partition) RecoveryPoint() int64 { return p.synced.recoveryPoint() }
+
+// DeletedBelow returns the last log start that retention, DeleteRecords or the leader has set, or 0 if none is known. The manifest
+// stores it before segments are dropped. So after a crash it tells deleted segments from lost ones, even if the owner's checkpoint of
+// the log start is older.
+func (p *Partition) DeletedBelow() int64 { return p.manifest.deletedBelow() }
+
+// FirstSegmentBase is the base offset of the first segment.
+func (p *Partition) FirstSegmentBase() int64 { return p.log.firstBase() }
+
+// NextSegment returns the base offset of the segment after the one that holds offset. ok is false if there is none.
+func (p *Partition) NextSegment(offset int64) (base int64, ok bool) { return p.log.nextBase(offset) }
+
+// Segments returns the segments of the log in order, the active one last, for a cleaner. The list must not be changed.
+func (p *Partition) Segments() []*segment.Segment { return p.log.Segments() }
+
+// Generation changes whenever records are cut off the end of the log or the log restarts.
+func (p *Partition) Generation() uint64 { return p.log.Generation() }
+
+// Size is the number of bytes of the log.
+func (p *Partition) Size() int64 { return p.log.Size() }
+
+// Err returns why the partition is offline, nil when it is online.
+func (p *Partition) Err() error { return p.log.err() }
 
 // LatestEpoch is the leader epoch of the newest batch, or the one that BecomeLeader began; -1 for none.
 func (p *Partition) LatestEpoch() int32 {

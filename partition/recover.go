@@ -4,97 +4,113 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
-	"sync"
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-// opening is what Open knows about a log before it has read it.
-type opening struct {
-	// knownDamage is manifest.Damage.
-	knownDamage [][2]int64
-	// end is the offset that the log must reach. Bad bytes below synced are damage; only the manifest proves that records are missing,
-	// because a truncation lowers the recovery point before its checkpoint.
-	end, synced int64
-	// afterKafka and endInDoubt are those of Options.
+// recovery finds the end of a log at Open. It scans what may not be synced, and rebuilds the indexes, producers and epochs from it.
+//
+// Its one hard question is what bad bytes mean (partition.P6). Say that the log was synced below offset 100:
+//
+//   - Bad bytes at 150, with nothing behind them or with zeroed sectors, are a torn tail. A power failure explains them, and nobody was told
+//     that they are durable. The log is cut there, even if good batches follow, and the replica fetches those records again.
+//   - Other bad bytes at 150, such as a flipped bit before good batches, are a hole. A cut would remove what may be the last copy of 151 on.
+//   - Bad bytes at 50 are always a hole, and so are missing records that the manifest claims. The log keeps its end. A shorter one would
+//     give the offsets of acknowledged records to new ones, and as a leader would have its followers truncate them.
+type recovery struct {
+	p *Partition
+	// start is the local start.
+	start int64
+	// Bad bytes below synced are damage. But only listedEnd, the manifest's end, proves that records are missing altogether: after a truncation,
+	// the checkpoint of the recovery point is too high for a while.
+	synced, listedEnd int64
+	// afterKafka, endInDoubt and progress are those of Options.
 	afterKafka, endInDoubt bool
-	epochFileWrong         bool
-	// hasPoint is set if the durable point has a file, and point if that fits the log.
-	hasPoint bool
-	point    *point
-	// scannedFrom is the offset from which recovery has replayed the producers.
+	progress               func(scanned, left int64)
+	// point is the durable point if that fits the log.
+	point *point
+	// scannedFrom is the offset from which the scan has replayed the producers.
 	scannedFrom int64
-	// skipped has the offsets that recovery would have scanned without the durable point.
-	skipped offsetRange
-	// otherFiles has the names in the folder that belong to no segment.
-	otherFiles []string
-	// progress is that of Options.
-	progress func(scanned, left int64)
 }
 
-// findEnd returns the end of a cleanly closed log. The last index entry leads near it. If anything is wrong there, the segment is
-// scanned.
-func (p opener) findEnd(m *manifest) (int64, error) {
-	s := p.log.Active()
-	end := s.Base()
-	var err error
+// afterCleanStop reads only from the last index entry on. If anything is wrong there, or the manifest has another end, it scans after all.
+func (r *recovery) afterCleanStop(m *manifest) (end int64, err error) {
+	s := r.p.log.Active()
+	end = s.Base()
 	if s.Size() > 0 {
 		err = s.Last(func(h record.Header) { end = h.LastOffset() + 1 })
 	}
-	expected := m == nil || end == m.End || s.Size() == 0 && end > m.End // mutant: skip-recovery
-	if errors.Is(err, segment.ErrIndex) || errors.Is(err, record.ErrCorrupt) || err == nil && !expected {
-		if err := p.points.discardLocked(everywhere); err != nil {
+	expected := m == nil || end == m.End || (s.Size() == 0 && end > m.End) // mutant: skip-recovery
+	if errors.Is(err, segment.ErrIndex) || errors.Is(err, record.ErrCorrupt) || (err == nil && !expected) {
+		if err := r.p.points.discardLocked(everywhere); err != nil {
 			return 0, err
 		}
-		return p.recover(context.Background(), p.log.bounds().LogStart)
+		return r.scanUnsynced(context.Background())
 	}
 	return end, err
 }
 
-// unsynced returns the segments that a recovery has to scan.
-func (p opener) unsynced(start int64) []*segment.Segment {
-	// The checkpoint of the recovery point may be older than a roll that the manifest knows of.
-	if pt := p.usablePoint(); pt != nil && pt.Base <= p.checks.opening.synced {
-		start = max(start, pt.Base)
+func (r *recovery) afterCrash(ctx context.Context) (end int64, err error) {
+	end, err = r.scanUnsynced(ctx)
+	if err == nil {
+		err = r.syncWhatWasFound() // mutant: unsynced-recovery
 	}
-	return p.log.Unsynced(max(p.RecoveryPoint(), start))
+	return end, err
 }
 
-// recover scans the segments that may hold what was not synced, and rebuilds their indexes.
-func (p opener) recover(ctx context.Context, start int64) (end int64, err error) {
-	segs, o := p.log.Segments(), p.checks.opening
-	first := len(segs) - len(p.unsynced(start))
-	p.holes.expectTornFrom(segs[first].Base())
-	o.scannedFrom = segs[first].Base()
+// syncWhatWasFound makes durable what a killed process may have left in the page cache only: records, renames, removals and a truncation.
+// Otherwise a later power failure could bring a plan, a snapshot or cut records back after new records have taken their offsets.
+func (r *recovery) syncWhatWasFound() error {
+	if err := r.p.log.Active().SyncFiles(); err != nil {
+		return err
+	}
+	return r.p.log.syncFolder()
+}
+
+// scanUnsynced goes through the segments from the recovery point on, and returns the log end.
+func (r *recovery) scanUnsynced(ctx context.Context) (end int64, err error) {
+	p := r.p
+	from := max(p.RecoveryPoint(), r.start)
+	// The checkpoint of the recovery point may be older than a roll that the manifest knows of.
+	if pt := r.usablePoint(); pt != nil && pt.Base <= r.synced {
+		from = max(from, pt.Base)
+	}
+	segs := p.log.Segments()
+	first := len(segs) - len(p.log.Unsynced(from))
+	r.scannedFrom = segs[first].Base()
+	p.holes.expectTornFrom(r.scannedFrom)
 	for i, s := range segs[:first] {
 		// The indexes that the manifest covers are checked when they are first used, as after a clean stop.
-		if segs[i+1].Base() > p.manifest.storedEnd() && !s.IndexSane() {
+		if p.manifest.lacksSegment(segs[i+1]) && !s.IndexSane() {
 			if err := p.reindexLocked(s); err != nil {
 				return 0, err
 			}
 		}
 	}
-	buf, release := borrowRecoveryBuffer(p.log.Size())
+	buf, release := borrowScanBuffer(p.log.Size())
 	defer release()
-	p.log.markDirtyLocked() // the next clean stop must save the rebuilt state; mutant: unsynced-recovery
+	// The next clean stop must save the rebuilt state.
+	p.log.markDirtyLocked() // mutant: unsynced-recovery
 	for i, torn := first, false; i < len(segs); i++ {
 		if err := ctx.Err(); err != nil {
 			return 0, err
 		}
 		s, last := segs[i], i == len(segs)-1
-		// A gap before a provisional segment means lost records. An empty last segment was rolled for records that never
-		// arrived.
-		if i > first && s.Base() != end && s.Base() > o.end && (s.Provisional() || torn || last && s.Size() == 0) {
-			if err := p.log.DropProvisional(i); err != nil || !o.endInDoubt {
+		// Say that the records so far end at 900, and that this segment begins at 1000. If it is provisional or follows a torn tail, a power
+		// failure has taken 900 to 999. If it is the last and empty, it was rolled for records that never arrived. Then it goes, with all later
+		// ones, and the log ends at 900. But not if the manifest says that the log has reached 1000.
+		leavesGap := i > first && s.Base() != end && s.Base() > r.listedEnd
+		if leavesGap && (s.Provisional() || torn || (last && s.Size() == 0)) {
+			if err := p.log.DropProvisional(i); err != nil || !r.endInDoubt {
 				return end, err
 			}
 			break // An Open that was interrupted may have rolled it after the room for markers.
 		}
-		if end, torn, err = p.recoverSegment(segs[i:], i > first && len(segs[i-1].Holes()) == 0, buf); err != nil {
+		hasProducers := i > first && len(segs[i-1].Holes()) == 0
+		if end, torn, err = r.scanSegment(segs[i:], hasProducers, buf); err != nil {
 			return 0, err
 		}
 		if !last {
@@ -104,101 +120,78 @@ func (p opener) recover(ctx context.Context, start int64) (end int64, err error)
 		}
 	}
 	p.log.Active().LimitIndexMemory()
-	if o.endInDoubt {
-		end = p.leaveRoomForMarkers(end)
+	if r.endInDoubt {
+		end = r.leaveRoomForMarkers(end)
 	}
-	return end, p.rollAfterHole(end)
+	return end, r.rollAfterHole(end)
 }
 
-// recoverSegment scans the first of some segments, from the durable point if that lies in it. hasProducers is set if those in memory
+// errPointUnfit means that a segment must be scanned from its start after all.
+var errPointUnfit = errors.New("the durable point does not fit the segment")
+
+// scanSegment scans the first of some segments, from the durable point if that lies in it. hasProducers is set if those in memory
 // are the ones at its base.
-func (p opener) recoverSegment(segs []*segment.Segment, hasProducers bool, buf []byte) (end int64, torn bool, err error) {
-	s := segs[0]
-	if pt := p.usablePoint(); pt != nil && pt.in == s {
-		checker, err := p.resume(pt)
+func (r *recovery) scanSegment(segs []*segment.Segment, hasProducers bool, buf []byte) (end int64, torn bool, err error) {
+	p, s := r.p, segs[0]
+	if pt := r.usablePoint(); pt != nil && pt.in == s {
+		checker, err := r.resumeAt(pt)
 		if err == nil {
-			end, torn, err = p.scan(segs, checker, buf)
+			end, torn, err = r.scan(segs, checker, buf)
 		}
 		if !errors.Is(err, errPointUnfit) {
-			p.checks.opening.scannedFrom = pt.End
+			r.scannedFrom = pt.End
 			return end, torn, err
 		}
 		if err := p.points.discardLocked(everywhere); err != nil {
 			return 0, false, err
 		}
-		hasProducers, p.checks.opening.scannedFrom = false, s.Base()
+		hasProducers, r.scannedFrom = false, s.Base()
 	}
-	// The producer state at the base of a segment determines which transactions its markers abort (partition.P9).
+	// A marker does not say where its transaction began. So the transaction index needs the producers at the base of the segment.
 	if !hasProducers {
 		if err := p.producers.reload(&p.points, s.Base(), s.Base()); err != nil {
 			return 0, false, err
 		}
 	}
 	s.Reset()
-	return p.scan(segs, s.NewChecker(), buf)
+	return r.scan(segs, s.NewChecker(), buf)
 }
 
-// leaveRoomForMarkers ends the log with a hole of one offset for each open transaction, and returns the new end.
-func (p opener) leaveRoomForMarkers(end int64) int64 {
-	s, to := p.log.Active(), end
-	for known := range p.producers.all() {
-		if known.TxnFirstOffset >= 0 {
-			to++
-		}
-	}
-	segs := p.log.Segments()
-	if to == end || endsWithHole(s) || s.Size() == 0 && len(segs) > 1 && endsWithHole(segs[len(segs)-2]) {
-		return end
-	}
-	p.recordHolesLocked(s, append(slices.Clone(s.Holes()), segment.Hole{From: end, To: to, Pos: s.Size(), End: s.Size(),
-		Cause: "the journal was damaged, and may have held the end of a transaction"}))
-	return to
-}
-
-// rollAfterHole records the end of a log whose last records are lost, so that their offsets are never used again.
-func (p opener) rollAfterHole(end int64) error {
-	s := p.log.Active()
-	if !endsWithHole(s) || end == s.Base() {
+// usablePoint returns nil if Open has found no durable point, or has discarded it since.
+func (r *recovery) usablePoint() *point {
+	if !r.p.points.isSaved() {
 		return nil
 	}
-	if err := p.log.Roll(end); err != nil {
-		return err
-	}
-	return p.log.SyncProvisional()
+	return r.point
 }
 
-// tinyLog is the size in bytes below which opening a log's files costs more than scanning them.
-const tinyLog = 16 << 10
-
-// recoveryBuffers saves a start with many logs from allocating and clearing a buffer for each.
-var recoveryBuffers = sync.Pool{New: func() any { return new([segment.ScanSize]byte) }}
-
-// borrowRecoveryBuffer returns nil for a tiny log. A scan then allocates what it needs.
-func borrowRecoveryBuffer(logBytes int64) (buf []byte, release func()) {
-	if logBytes < tinyLog {
-		return nil, func() {}
+// resumeAt brings indexes, producers and epochs to a point, and returns the Checker that goes on from there.
+func (r *recovery) resumeAt(pt *point) (*segment.Checker, error) {
+	checker, ok := pt.Resume(pt.in)
+	if !ok || r.p.producers.restore(pt) != nil { // mutant: point-without-producers
+		return nil, errPointUnfit
 	}
-	b := recoveryBuffers.Get().(*[segment.ScanSize]byte)
-	return b[:0], func() { recoveryBuffers.Put(b) }
+	for _, e := range pt.Epochs {
+		r.p.epochs.beginIfNewer(e.Epoch, e.Start)
+	}
+	return checker, nil
 }
 
-// errTorn ends a scan at a torn tail.
-var errTorn = errors.New("a torn tail")
-
-// scan reads the first of some segments, rebuilding its indexes, and returns the end of the log so far. It cuts a torn tail, and
-// records all other damage as holes (partition.P6). A scan that has skipped a prefix leaves damage to one that does not.
-func (p opener) scan(segs []*segment.Segment, checker *segment.Checker, buf []byte) (end int64, torn bool, err error) {
-	s, o := segs[0], p.checks.opening
-	mayBeTorn := len(segs) == 1 || segs[1].Provisional() || o.afterKafka
-	x := segment.Expect{Start: p.LogStartOffset(), GapsBelow: p.GapsBelow(), Size: -1, Lost: p.holes.expectedLost(), Epoch: p.epochInRecovery}
+// scan reads the first of some segments, and returns the end of the log so far. It cuts a torn tail, and records all other damage as holes.
+// A scan that began at a point leaves holes to one that begins at the base, because the damage may have reached below the point too.
+func (r *recovery) scan(segs []*segment.Segment, checker *segment.Checker, buf []byte) (end int64, torn bool, err error) {
+	p, s := r.p, segs[0]
+	// A successor with a plain name proves that this segment was synced whole. Apache Kafka makes no such promise.
+	mayBeTorn := len(segs) == 1 || segs[1].Provisional() || r.afterKafka
+	x := segment.Expect{Start: r.start, GapsBelow: p.GapsBelow(), Size: -1, Lost: p.holes.expectedLost(), Epoch: r.epochOnRecord}
 	if !mayBeTorn {
 		x.End, x.Size = segs[1].Base(), s.Size()
 	}
 	interval, resumed, reported := p.Config().IndexIntervalBytes, checker.Pos() > 0, checker.Pos()
-	later := bytesToScan(segs[1:], p.usablePoint())
+	later := bytesToScan(segs[1:], r.usablePoint())
 	report := func(pos int64) {
-		if o.progress != nil {
-			o.progress(pos-reported, s.Size()-pos+later)
+		if r.progress != nil {
+			r.progress(pos-reported, s.Size()-pos+later)
 		}
 		reported = pos
 	}
@@ -206,14 +199,14 @@ func (p opener) scan(segs []*segment.Segment, checker *segment.Checker, buf []by
 		Buf: buf,
 		Batch: func(b record.Batch, pos int64) error {
 			s.Indexed(b, pos, interval)
-			p.epochs.beginIfNewer(b.LeaderEpoch(), b.BaseOffset()) // others are known from the file
+			p.epochs.beginIfNewer(b.LeaderEpoch(), b.BaseOffset())
 			if pos-reported >= segment.ScanSize {
 				report(pos)
 			}
 			return p.producers.addStored(b, s)
 		},
 		Hole: func(h segment.Hole, _ bool) error {
-			if !mayBeTorn || h.From < o.synced {
+			if !mayBeTorn || h.From < r.synced {
 				return nil
 			}
 			return tornTail(segs, h)
@@ -222,7 +215,8 @@ func (p opener) scan(segs []*segment.Segment, checker *segment.Checker, buf []by
 	report(s.Size())
 	holes, end := checker.Holes(), checker.Next()
 	var cut segment.Hole
-	if torn = errors.Is(err, errTorn); torn {
+	torn = errors.Is(err, errTorn)
+	if torn {
 		cut, holes, err = holes[len(holes)-1], holes[:len(holes)-1], nil
 		end = cut.From
 	}
@@ -230,30 +224,32 @@ func (p opener) scan(segs []*segment.Segment, checker *segment.Checker, buf []by
 		return 0, false, err
 	}
 	if mayBeTorn && !torn {
-		holes, end = o.withLostTail(segs, holes, end)
+		holes, end = r.withLostTail(segs, holes, end)
 	}
 	if resumed && len(holes) > 0 {
 		return 0, false, errPointUnfit
 	}
-	p.recordHolesLocked(s, holes)
+	r.recordHoles(s, holes)
 	if torn {
 		err = s.Truncate(cut.Pos)
 	}
 	return end, torn, err
 }
 
-// tornTail returns errTorn if a hole in bytes that were never synced is where the log ends. Good batches after bytes that no power
-// failure explains may be the last copy of acknowledged records.
-func tornTail(segs []*segment.Segment, h segment.Hole) error {
-	torn := h.End == segs[0].Size() && (len(segs) == 1 || segs[1].Size() == 0)
-	if h.Unreadable { // the bytes may be intact, so they are never cut off
+// errTorn ends a scan at a torn tail.
+var errTorn = errors.New("a torn tail")
+
+// tornTail judges bad bytes that were never synced. It returns errTorn if the log ends there, and nil if they are a hole.
+func tornTail(segs []*segment.Segment, h segment.Hole) (err error) {
+	torn := h.End == segs[0].Size() && (len(segs) == 1 || segs[1].Size() == 0) // No good batch follows.
+	// Bytes that the disk fails to deliver may be intact, so they are never cut off. If they hide the log end, Open fails.
+	if h.Unreadable {
 		if torn {
 			return fmt.Errorf("the end of %s: %w: %s", segs[0].LogPath(), segment.ErrUnreadable, h.Cause)
 		}
 		return nil
 	}
-	if !torn {
-		var err error
+	if !torn { // A power failure can leave sectors of zeros before later ones that have reached the disk.
 		if torn, err = segs[0].LooksTorn(h); err != nil {
 			return err
 		}
@@ -264,13 +260,14 @@ func tornTail(segs []*segment.Segment, h segment.Hole) error {
 	return nil
 }
 
-// withLostTail completes the holes of a segment whose end the scan could not know, and returns that end.
-func (o *opening) withLostTail(segs []*segment.Segment, holes []segment.Hole, end int64) ([]segment.Hole, int64) {
+// withLostTail completes the holes of a segment whose end the scan could not know, and returns that end. Say that the good batches end at 80.
+// If bad bytes follow, the hole reaches as far as the log was synced. If nothing follows, there is a hole only if the manifest claims more.
+func (r *recovery) withLostTail(segs []*segment.Segment, holes []segment.Hole, end int64) ([]segment.Hole, int64) {
 	size := segs[0].Size()
 	badBytes := len(holes) > 0 && holes[len(holes)-1].End == size
-	to := o.end
+	to := r.listedEnd
 	if badBytes {
-		to = o.synced
+		to = r.synced
 	}
 	if len(segs) > 1 {
 		to = segs[1].Base()
@@ -278,7 +275,7 @@ func (o *opening) withLostTail(segs []*segment.Segment, holes []segment.Hole, en
 	switch {
 	case badBytes:
 		holes[len(holes)-1].To = max(end, to)
-	case end < min(to, o.end): // mutant: ignore-lost-tail
+	case end < min(to, r.listedEnd): // mutant: ignore-lost-tail
 		holes = append(holes, segment.Hole{From: end, To: to, Pos: size, End: size,
 			Cause: "the last records are missing: a file was cut short or removed"})
 	default:
@@ -287,60 +284,58 @@ func (o *opening) withLostTail(segs []*segment.Segment, holes []segment.Hole, en
 	return holes, max(end, to)
 }
 
-func (p opener) recordHolesLocked(s *segment.Segment, holes []segment.Hole) {
+// leaveRoomForMarkers ends the log with a hole of one offset for each open transaction, and returns the new end. Say that producer 7 has
+// aborted at offset 200, and that the damaged journal had the only copy of that marker. Without the hole, the COMMIT of its next transaction
+// would commit the aborted records too.
+func (r *recovery) leaveRoomForMarkers(end int64) int64 {
+	s, to := r.p.log.Active(), end
+	for known := range r.p.producers.all() {
+		if known.TxnFirstOffset >= 0 {
+			to++
+		}
+	}
+	segs := r.p.log.Segments()
+	hasRoom := endsWithHole(s) || (s.Size() == 0 && len(segs) > 1 && endsWithHole(segs[len(segs)-2]))
+	if to == end || hasRoom {
+		return end
+	}
+	r.recordHoles(s, append(slices.Clone(s.Holes()), segment.Hole{From: end, To: to, Pos: s.Size(), End: s.Size(),
+		Cause: "the journal was damaged, and may have held the end of a transaction"}))
+	return to
+}
+
+// rollAfterHole records the end of a log whose last records are lost, so that their offsets are never used again.
+func (r *recovery) rollAfterHole(end int64) error {
+	log := &r.p.log
+	if !endsWithHole(log.Active()) || end == log.Active().Base() {
+		return nil
+	}
+	if err := log.Roll(end); err != nil {
+		return err
+	}
+	return log.SyncProvisional()
+}
+
+func (r *recovery) recordHoles(s *segment.Segment, holes []segment.Hole) {
 	if len(holes) == 0 {
 		return
 	}
 	s.SetHoles(holes)
-	p.asOwner.HolesChanged(s)
-	if end := holes[len(holes)-1].To; end > p.checks.opening.end { // an epoch may have begun in a hole
-		p.epochs.doubtBelow(end)
+	r.p.asOwner.HolesChanged(s)
+	if end := holes[len(holes)-1].To; end > r.listedEnd { // An epoch that no file has may have begun in a hole.
+		r.p.epochs.doubtBelow(end)
 	}
 }
 
-// epochInRecovery is a segment.Expect.Epoch. The files need not have the epochs of records that were not synced (partition.P7).
-func (p opener) epochInRecovery(offset int64) (epoch int32, certain bool) {
-	o := p.checks.opening
-	if offset >= o.synced {
+// epochOnRecord is a segment.Expect.Epoch. The files need not have the epochs of records that were not synced, and only those of the
+// manifest are beyond doubt.
+func (r *recovery) epochOnRecord(offset int64) (leaderEpoch int32, certain bool) {
+	if offset >= r.synced {
 		return model.NoEpoch, false
 	}
-	epoch = p.epochs.at(offset)
-	return epoch, epoch >= 0 && offset >= p.epochs.doubtedBelow() && offset < o.end
+	leaderEpoch = r.p.epochs.at(offset)
+	return leaderEpoch, leaderEpoch >= 0 && offset >= r.p.epochs.doubtedBelow() && offset < r.listedEnd
 }
-
-// syncRecovered makes durable what a killed process may have left in the page cache only: renames, removals and a truncation.
-// Otherwise a later power failure could bring a plan, a snapshot or cut records back after new records have taken their offsets.
-func (p opener) syncRecovered() error {
-	if err := p.log.Active().SyncFiles(); err != nil {
-		return err
-	}
-	return p.log.syncFolder()
-}
-
-// findLost examines the segments in which the manifest shows damage, once the end of the log is known.
-func (p opener) findLost() error {
-	p.holes.expectTornFrom(math.MaxInt64)
-	epochs, examined := p.epochs.onRecord(), map[*segment.Segment]bool{}
-	for _, h := range p.holes.expectedLost() {
-		if h.To <= p.LocalStart() {
-			continue
-		}
-		// A file that was put back divides a range among several segments.
-		for segs := p.log.From(max(p.LocalStart(), min(h.From, h.To-1))); len(segs) > 0 && segs[0].Base() < h.To; segs = segs[1:] {
-			if examined[segs[0]] {
-				continue
-			}
-			examined[segs[0]] = true
-			if err := segs[0].Examine(nil, func(x *segment.Expect) { x.Epoch = epochs }); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// errPointUnfit means that a segment must be scanned from its start after all.
-var errPointUnfit = errors.New("the durable point does not fit the segment")
 
 // bytesToScan returns how much a recovery reads of some segments, if the point holds. pt may be nil.
 func bytesToScan(segs []*segment.Segment, pt *point) (n int64) {
@@ -351,22 +346,4 @@ func bytesToScan(segs []*segment.Segment, pt *point) (n int64) {
 		}
 	}
 	return n
-}
-
-func (p opener) usablePoint() *point {
-	if !p.points.isSaved() {
-		return nil
-	}
-	return p.checks.opening.point
-}
-
-func (p opener) resume(pt *point) (*segment.Checker, error) {
-	checker, ok := pt.Resume(pt.in)
-	if !ok || p.producers.restore(pt) != nil { // mutant: point-without-producers
-		return nil, errPointUnfit
-	}
-	for _, e := range pt.Epochs {
-		p.epochs.beginIfNewer(e.Epoch, e.Start)
-	}
-	return checker, nil
 }

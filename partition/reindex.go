@@ -9,7 +9,8 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-// reindexing derives the indexes of one segment from its good batches, beside the indexes that are in use.
+// reindexing derives the indexes of one segment from its good batches, beside the indexes that are in use. An index never decides which
+// records exist, so one that is lost or wrong is no damage.
 type reindexing struct {
 	p          *Partition
 	s, indexes *segment.Segment
@@ -18,7 +19,7 @@ type reindexing struct {
 }
 
 // newReindexing begins with the producers at the base of the segment, and brings them to its end.
-func (p *Partition) newReindexing(s *segment.Segment, producers *producer.State) *reindexing {
+func newReindexing(p *Partition, s *segment.Segment, producers *producer.State) *reindexing {
 	return &reindexing{p: p, s: s, indexes: s.NewIndexes(), checker: s.NewChecker(), producers: producers}
 }
 
@@ -28,7 +29,7 @@ func (r *reindexing) advance() error {
 	if !ok {
 		return seglog.ErrChanged
 	}
-	buf, release := borrowRecoveryBuffer(r.s.Size() - r.checker.Pos())
+	buf, release := borrowScanBuffer(r.s.Size() - r.checker.Pos())
 	defer release()
 	interval := r.p.Config().IndexIntervalBytes
 	_, err := r.checker.Run(nil, x, segment.Visitor{
@@ -60,6 +61,7 @@ func (r *reindexing) installLocked() error {
 	if err := r.advance(); err != nil {
 		return err
 	}
+	// A point counts on the old index entries, and the manifest has the checksum of the old transaction index.
 	if err := p.points.discardLocked(inSegmentsUpTo(r.s.Base())); err != nil {
 		return err
 	}
@@ -83,12 +85,12 @@ func (p *Partition) reindexLocked(s *segment.Segment) error {
 	if err != nil {
 		return err
 	}
-	return p.newReindexing(s, producers).installLocked()
+	return newReindexing(p, s, producers).installLocked()
 }
 
 // reindex rebuilds the indexes of a segment while appends go on. then, if set, runs under the locks once they are in use.
 func (p *Partition) reindex(s *segment.Segment, producers *producer.State, then func() error) error {
-	r := p.newReindexing(s, producers)
+	r := newReindexing(p, s, producers)
 	if err := r.advance(); err != nil {
 		return err
 	}
@@ -104,8 +106,8 @@ func (p *Partition) reindex(s *segment.Segment, producers *producer.State, then 
 
 // rebuildIndexes rebuilds the indexes that are suspect, and returns for how many segments.
 func (p *Partition) rebuildIndexes() (n int, err error) {
-	p.checks.rebuilding.Lock()
-	defer p.checks.rebuilding.Unlock()
+	p.rebuilding.Lock()
+	defer p.rebuilding.Unlock()
 	if !p.upkeep.takeIndexesDue() {
 		return 0, nil
 	}
@@ -128,4 +130,16 @@ func (p *Partition) rebuildIndexes() (n int, err error) {
 		}
 	}
 	return n, nil
+}
+
+// activateLocked makes a segment ready for appends, rebuilding its indexes where they cannot be used.
+func (p *Partition) activateLocked(s *segment.Segment) error {
+	err := s.Activate()
+	if !errors.Is(err, segment.ErrIndex) {
+		return err
+	}
+	if err := p.reindexLocked(s); err != nil {
+		return err
+	}
+	return s.Activate()
 }

@@ -15,7 +15,9 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-// repair is the rewriting of one damaged segment.
+// repair is the rewriting of one damaged segment. Say that segment 0 has a hole at offsets 40 to 49. Its good batches and those of another
+// replica go into a new segment (repair_source.go). Then all that was derived without 40 to 49 is corrected (repair_producers.go), and only
+// then does the swap close the hole. In the other order, a crash in between would leave a healthy log that shows aborted records.
 type repair struct {
 	RepairOptions
 	p          *Partition
@@ -114,7 +116,7 @@ func (r *repair) sealDamaged() error {
 			return err
 		}
 	}
-	return p.Flush() // the swap needs no more than this
+	return p.Flush() // The manifest of the swap lists only synced segments.
 }
 
 // rewrite copies the good batches of the old segment to new ones, with those of the source between them.
@@ -140,7 +142,7 @@ func (r *repair) rewrite(ctx context.Context) (err error) {
 	reread := false
 	_, err = checker.Run(nil, x, segment.Visitor{
 		Batch: func(b record.Batch, pos int64) error {
-			reread = reread || retries && retried.Pos <= pos && pos < retried.End
+			reread = reread || (retries && retried.Pos <= pos && pos < retried.End)
 			return errors.Join(ctx.Err(), r.add(b))
 		},
 		Hole: func(h segment.Hole, known bool) error {
@@ -174,7 +176,8 @@ func (r *repair) add(b record.Batch) error {
 	return applyBatch(r.producers, b, r.new.Current())
 }
 
-// enter keeps partition.P9 for a new segment. After a hole, an existing snapshot knows more than the replay.
+// enter notes the snapshot for the base of a new segment, from which its transaction index follows. After a hole, an existing snapshot knows
+// more than the replay.
 func (r *repair) enter(base int64) error {
 	if !r.holed {
 		r.snapshots = append(r.snapshots, snapshot{base, r.producers.AppendSnapshot(nil)})
@@ -199,7 +202,7 @@ func (r *repair) fill(ctx context.Context, h segment.Hole, start int64) error {
 		case at < r.want.from:
 			next = min(next, r.want.from)
 		case at < r.want.to && r.hasEnough(h):
-			r.want.to = at // the rest gets a segment of its own, so that the next step does not copy this one again
+			r.want.to = at // The rest gets a segment of its own, so that the next step does not copy this one again.
 			if err := errors.Join(r.new.Begin(at), r.enter(at)); err != nil {
 				return err
 			}
@@ -260,7 +263,7 @@ func (r *repair) swap() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err := p.producers.correctOpenTxns(); err != nil {
-		return p.log.fail(err) // the next Open derives the producers again
+		return p.log.fail(err) // The next Open derives the producers again.
 	}
 	p.log.publishLocked(func(b *bounds) { p.setWatermarkLocked(b, b.HighWatermark) })
 	return nil

@@ -2,9 +2,6 @@ package partition
 
 import (
 	"fmt"
-	"time"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
@@ -27,8 +24,9 @@ type StartPoint struct {
 	Snapshot []byte
 }
 
-// restartPlan makes a restart atomic (partition.P11). Its steps can be repeated, so Open completes one that a crash has
-// interrupted.
+// restartPlan makes the restart of a tiered log atomic (partition.P11). Say that a follower begins again at offset 500, where the tier ends.
+// If a crash left the empty segment 500 without its snapshot, the log would never learn of a transaction that is open since 490. So the plan
+// is written first. Its steps can be repeated, and Open completes one that a crash has interrupted.
 type restartPlan struct {
 	// Mark is the file name of the log's mark afterwards. Its local start is where the log begins.
 	Mark     string        `json:"mark"`
@@ -36,58 +34,43 @@ type restartPlan struct {
 	Snapshot []byte        `json:"snapshot"`
 }
 
-// StartPointAt returns the StartPoint for another copy of a tiered log. The offset must lie between two batches that
-// the tier reaches, or be the local start.
-func (p *Partition) StartPointAt(offset int64) (start StartPoint, err error) {
-	err = p.readConsistent(func(v *view) error {
-		mark, ok := p.TierMark()
-		if !ok || offset < v.local || offset > min(max(mark.End, v.local), v.b.LogEnd) {
-			return fmt.Errorf("%s cannot be continued from offset %d: %w", p.log.name(), offset, kerr.OffsetNotAvailable)
-		}
-		start = StartPoint{Tier: mark.Tier, LogStart: v.b.LogStart, Offset: offset}
-		start.Snapshot, err = v.snapshot(offset)
-		return err
-	}, func() {})
-	start.Epochs = p.EpochsBelow(offset)
-	return start, err
+func (p editor) TruncateFullyAndStartAt(offset int64) error {
+	return p.commit(p.by, func(c *change) error {
+		c.restart = &StartPoint{Tier: c.mark.Tier, LogStart: offset, Offset: offset}
+		return nil
+	})
 }
 
-// snapshot returns the producers at an offset. It refuses to replay across damage.
-func (v *view) snapshot(offset int64) ([]byte, error) {
-	s := v.from(offset)[0]
-	v.use(s)
-	producers, err := v.p.history.producersForStart(offset)
-	if err != nil {
-		return nil, err
-	}
-	if damage := v.p.holes.in(s.Base(), offset); len(damage) > 0 && s.Base() < offset {
-		return nil, &DamageError{damage[0]}
-	}
-	return producers.AppendSnapshot(nil), nil
+func (p editor) RestartAt(start StartPoint) error {
+	return p.commit(p.by, func(c *change) error {
+		c.restart = &start
+		return c.joinTier(p.log.name(), start.Tier)
+	})
 }
 
 // restartLocked drops the whole log. Only a tiered one needs a plan, because it begins with producers and epochs.
-func (p committer) restartLocked(start StartPoint) error {
+func (c *change) restartLocked(start StartPoint) error {
+	p := c.p
 	plan := &restartPlan{}
 	var err error
-	if p.tiered {
-		if plan, err = p.planRestart(start); err != nil {
+	if c.tiered {
+		if plan, err = c.planRestart(start); err != nil {
 			return err
 		}
 		err = vfs.ReplaceFile(p.log.fs(), p.log.path(restartFile), encodeChecked(plan))
 	} else {
-		err = p.manifest.remove()
+		err = p.manifest.remove() // None of its claims stays true.
 	}
 	if err != nil {
 		return p.log.ioFailed(err)
 	}
-	// From here on the next Open would carry the plan out, so the log must take no append until it is gone.
+	// From here on the next Open would carry the plan out, so every failure takes the log offline. An append would be lost.
 	p.log.noteEdit()
 	p.log.publishLocked(func(b *bounds) { b.endPos = -1 })
 	p.producers.clear()
-	if !p.tiered {
-		err = plan.emptyLocked(p.Partition, start.Offset, start.Offset)
-	} else if err = plan.applyLocked(p.Partition); err == nil {
+	if !c.tiered {
+		err = plan.emptyLocked(p, start.Offset, start.Offset)
+	} else if err = plan.applyLocked(p); err == nil {
 		err = p.producers.loadSnapshot(plan.Snapshot)
 	}
 	if err != nil {
@@ -95,7 +78,7 @@ func (p committer) restartLocked(start StartPoint) error {
 	}
 	p.log.markDirtyLocked()
 	p.epochs.endDoubt()
-	p.mu.rollBase = time.Now().UnixMilli()
+	p.rollTimer.reset()
 	p.holes.setGapsBelow(0)
 	p.synced.restartLocked(start.Offset)
 	b := &bounds{Offsets: Offsets{LogStart: start.LogStart, LogEnd: start.Offset}, activeBase: start.Offset}
@@ -104,18 +87,18 @@ func (p committer) restartLocked(start StartPoint) error {
 	return nil
 }
 
-// planRestart checks a StartPoint, which may come from another broker.
-func (p committer) planRestart(start StartPoint) (*restartPlan, error) {
-	mark := p.mark
+// planRestart checks a StartPoint, which may come from another broker. A plan that cannot be carried out would fail every Open.
+func (c *change) planRestart(start StartPoint) (*restartPlan, error) {
+	name, mark := c.p.log.name(), c.mark
 	if start.LogStart < 0 || start.Offset < start.LogStart {
-		return nil, fmt.Errorf("%s cannot start at %d and continue at %d", p.log.name(), start.LogStart, start.Offset)
+		return nil, fmt.Errorf("%s cannot start at %d and continue at %d", name, start.LogStart, start.Offset)
 	}
 	producers := &producer.State{}
 	if len(start.Snapshot) == 0 {
 		start.Snapshot = producers.AppendSnapshot(nil)
 	}
-	if err := producers.Load(start.Snapshot, 0, p.producers.expirationMs()); err != nil {
-		return nil, fmt.Errorf("%s cannot continue at %d: %w", p.log.name(), start.Offset, err)
+	if err := producers.Load(start.Snapshot, 0, c.p.producers.expirationMs()); err != nil {
+		return nil, fmt.Errorf("%s cannot continue at %d: %w", name, start.Offset, err)
 	}
 	mark.LogStart, mark.LocalStart, mark.FetchFloor = start.LogStart, start.Offset, 0
 	if start.Offset > start.LogStart {
@@ -131,7 +114,7 @@ func (plan *restartPlan) applyLocked(p *Partition) error {
 	if !ok {
 		return fmt.Errorf("%s is damaged", path)
 	}
-	if err := p.log.syncFolder(); err != nil { // for the plan's name
+	if err := p.log.syncFolder(); err != nil { // The plan's name must be durable before its first step.
 		return err
 	}
 	if err := p.manifest.remove(); err != nil {
@@ -146,13 +129,13 @@ func (plan *restartPlan) applyLocked(p *Partition) error {
 	if err := p.log.fs().Remove(path); err != nil {
 		return err
 	}
-	return p.log.syncFolder()
+	return p.log.syncFolder() // A plan that came back would drop the records that follow.
 }
 
 // emptyLocked leaves one empty segment at an offset, with the plan's producers and epochs.
 func (plan *restartPlan) emptyLocked(p *Partition, logStart, offset int64) error {
-	paths, err := p.log.StartAt(offset)
-	p.upkeep.removeLaterLocked(paths)
+	renamedFiles, err := p.log.StartAt(offset)
+	p.upkeep.removeLaterLocked(renamedFiles)
 	if err == nil {
 		err = p.snapshots.dropAbove(-1)
 	}
@@ -168,15 +151,15 @@ func (plan *restartPlan) emptyLocked(p *Partition, logStart, offset int64) error
 	return nil
 }
 
-// completeRestart carries out the plan that Open has found.
-func (p opener) completeRestart() error {
+// completeRestartLocked carries out the plan that Open has found.
+func completeRestartLocked(p *Partition) error {
 	text, err := vfs.ReadFile(p.log.fs(), p.log.path(restartFile))
 	if err != nil {
 		return err
 	}
 	plan := &restartPlan{}
 	if !decodeChecked(text, plan) {
-		plan.Mark = "" // applyLocked refuses it
+		plan.Mark = "" // applyLocked refuses it.
 	}
-	return plan.applyLocked(p.Partition)
+	return plan.applyLocked(p)
 }

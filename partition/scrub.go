@@ -13,9 +13,9 @@ import (
 // scrubPass is the state of a scrub between two steps.
 type scrubPass struct {
 	p *Partition
-	// goal is the log end when the pass began, and shape the log's at that time. fromStart is set if it began at the log start.
+	// goal is the log end when the pass began, and edits its localLog.editCount at that time. fromStart is set if it began at the log start.
 	goal      int64
-	shape     uint32
+	edits     uint32
 	fromStart bool
 	// These sum up the batches so far. next is the offset after the last one, and lastGap the end of the last gap.
 	next, lastGap int64
@@ -46,7 +46,7 @@ func (p *Partition) Scrub(c *ScrubCursor, maxBytes int64) (res ScrubResult, err 
 	}
 	if c.pass == nil || c.pass.p != p {
 		o := p.Offsets()
-		c.pass = &scrubPass{p: p, goal: o.LogEnd, shape: p.log.editCount(), next: p.FirstSegmentBase()}
+		c.pass = &scrubPass{p: p, goal: o.LogEnd, edits: p.log.editCount(), next: p.FirstSegmentBase()}
 		c.pass.fromStart = c.Offset <= p.LocalStart()
 	}
 	for ; !res.Done && res.Bytes < max(1, maxBytes); res.Bytes = max(res.Bytes, 1) {
@@ -55,7 +55,7 @@ func (p *Partition) Scrub(c *ScrubCursor, maxBytes int64) (res ScrubResult, err 
 			continue
 		}
 		s := c.pass.s
-		c.pass.s, c.pass.fromStart = nil, false // the segment is begun again
+		c.pass.s, c.pass.fromStart = nil, false // The segment is begun again.
 		if !errors.Is(err, seglog.ErrChanged) && !s.Retired() && (!errors.Is(err, fs.ErrNotExist) || !p.markLost()) {
 			return res, p.log.ioFailed(err)
 		}
@@ -90,8 +90,8 @@ func (w *scrubPass) step(c *ScrubCursor, maxBytes int64, res *ScrubResult) (err 
 	if err != nil {
 		return err
 	}
-	defer func() { _ = f.Close() }() // read only
-	buf, release := borrowRecoveryBuffer(w.s.Size())
+	defer func() { _ = f.Close() }() // It was only read.
+	buf, release := borrowScanBuffer(w.s.Size())
 	defer release()
 	from, generation := w.checker.Pos(), p.Generation()
 	done, err := w.checker.Run(f, x, segment.Visitor{
@@ -106,7 +106,7 @@ func (w *scrubPass) step(c *ScrubCursor, maxBytes int64, res *ScrubResult) (err 
 	case errors.Is(err, errNewHole):
 		res.Bytes += w.s.Size()
 		w.fromStart, done, err = false, true, w.s.Examine(f, p.withEpochs())
-		if p.Generation() != generation { // a truncation has kept the hole from being recorded
+		if p.Generation() != generation { // A truncation has kept the hole from being recorded.
 			return seglog.ErrChanged
 		}
 	case done && len(w.s.Holes()) == 0 && w.indexes.Wrong(w.checker.Pos()):
@@ -122,7 +122,7 @@ func (w *scrubPass) step(c *ScrubCursor, maxBytes int64, res *ScrubResult) (err 
 		c.Offset, w.s = x.End, nil
 	}
 	p.Unverified().remove(offsetRange{base, c.Offset})
-	res.Done = done && !sealed || c.Offset >= w.goal && (done || !sealed)
+	res.Done = (done && !sealed) || (c.Offset >= w.goal && (done || !sealed))
 	return nil
 }
 
@@ -148,13 +148,14 @@ func (w *scrubPass) finish() (rebuilt int, err error) {
 	defer p.manifest.update()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !w.fromStart || w.shape != p.log.editCount() || p.holes.any() || p.Err() != nil {
+	if !w.fromStart || w.edits != p.log.editCount() || p.holes.any() || p.Err() != nil {
 		return 0, nil
 	}
 	if w.next < w.goal {
 		w.lastGap = w.goal
 	}
-	if w.lastGap < p.GapsBelow() && p.GapsBelow() > p.LocalStart() || p.epochs.doubtedBelow() > p.LocalStart() || p.kept.any() {
+	fewerGaps := w.lastGap < p.GapsBelow() && p.GapsBelow() > p.LocalStart()
+	if fewerGaps || p.epochs.doubtedBelow() > p.LocalStart() || p.kept.any() {
 		p.manifest.markDue()
 	}
 	if p.GapsBelow() <= p.LogEndOffset() { // Otherwise it shows that the copy of a compacted log is unfinished.

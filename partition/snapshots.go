@@ -20,7 +20,9 @@ const (
 	newestSnapshots = 2
 )
 
-// snapshotFiles keeps the snapshots of a log's producers. Its lock guards only the list, and is never held across I/O.
+// snapshotFiles owns the snapshots of the producers. There is one at the base of each segment, and one from each of the last clean stops.
+// They spare a replay, and they outlive the batches: after retention has deleted offsets 0 to 99, only the snapshot at 100 can recognize a
+// retry of batch 99. Its lock guards only the list, and is never held across I/O.
 type snapshotFiles struct {
 	log     *localLog
 	mu      sync.Mutex
@@ -28,6 +30,8 @@ type snapshotFiles struct {
 	// synced is the offset of a snapshot that is known to be durable, or 0. removals counts those that have left the list.
 	synced, removals int64
 }
+
+func (f *snapshotFiles) init(log *localLog) { f.log = log }
 
 func (f *snapshotFiles) path(offset int64) string {
 	return f.log.path(segment.FileName(offset, snapshotSuffix))
@@ -99,7 +103,7 @@ func (f *snapshotFiles) take(producers *producer.State) error {
 		return err
 	}
 	f.setListed(end, true)
-	f.prune(1) // only one can have become obsolete
+	f.prune(1) // Only one can have become obsolete.
 	return nil
 }
 
@@ -141,7 +145,7 @@ func (f *snapshotFiles) sync(from int64) error {
 		return nil
 	}
 	for _, o := range offsets {
-		if err := unlessMissing(vfs.SyncFile(f.log.fs(), f.path(o))); err != nil { // it may be gone by now
+		if err := unlessMissing(vfs.SyncFile(f.log.fs(), f.path(o))); err != nil { // It may be gone by now.
 			return fmt.Errorf("%w: %w", segment.ErrSync, err)
 		}
 	}
@@ -169,12 +173,13 @@ func (f *snapshotFiles) prune(n int) {
 	f.mu.Unlock()
 	for _, o := range candidates {
 		if f.log.From(o)[0].Base() != o {
-			_ = f.remove(o) // it stays listed, and is tried again
+			_ = f.remove(o) // It stays listed, and is tried again.
 		}
 	}
 }
 
-// dropAbove durably removes the snapshots above an offset. After a crash, a stale snapshot must not describe other records.
+// dropAbove durably removes the snapshots above an offset. Say that the log is cut at 120, and grows beyond 150 again with other records.
+// After a crash, the old snapshot at 150 would answer the retry of a truncated batch as a duplicate, and that batch would never be written.
 func (f *snapshotFiles) dropAbove(offset int64) error {
 	stale := f.between(offset+1, math.MaxInt64)
 	if len(stale) == 0 {

@@ -22,10 +22,6 @@ var ErrBelowLocalStart = fmt.Errorf("the offset is not on this broker's disk: %w
 // TierMark returns what the log has recorded about its tier. ok is false if it has none. It takes no lock.
 func (p *Partition) TierMark() (mark seglog.TierMark, ok bool) { return p.log.tierMark() }
 
-// LocalStart is the first offset that can be read from the disk. It is above the log start if the offsets between them
-// are only in tiered storage.
-func (p *Partition) LocalStart() int64 { return p.log.localStart() }
-
 // FetchFloor is the offset below which no other replica may copy this log, because compaction may have removed
 // tombstones or markers there that it has missed.
 func (p *Partition) FetchFloor() int64 {
@@ -66,7 +62,7 @@ func (p *Partition) LocalExpiry(now time.Time) (int64, error) {
 		return 0, err
 	}
 	segs, end, tier := p.log.Segments(), p.LogEndOffset(), &p.Config().Tier
-	n, err := retention{now: now, age: tier.LocalRetention, bytes: tier.LocalRetentionBytes, local: true}.countExpired(p, segs, end)
+	n, err := retention{p: p, now: now, age: tier.LocalRetention, bytes: tier.LocalRetentionBytes, local: true}.countExpired(segs, end)
 	switch {
 	case err != nil:
 		return 0, p.log.ioFailed(err)
@@ -81,8 +77,7 @@ func (p *Partition) LocalExpiry(now time.Time) (int64, error) {
 // It returns the bytes freed.
 func (p *Partition) DropLocal(below int64) (freed int64, err error) {
 	mark, _ := p.TierMark()
-	e := p.By(removal.TierCopy(mark.End))
-	return e.dropOldest(func(c *change) error {
+	return p.By(removal.TierCopy(mark.End)).dropOldest(func(c *change) error {
 		base := p.log.From(min(below, mark.End, p.HighWatermark()))[0].Base()
 		if !c.tiered || c.mark.Tier != mark.Tier || base <= p.LocalStart() {
 			return nil
@@ -91,8 +86,9 @@ func (p *Partition) DropLocal(below int64) (freed int64, err error) {
 			return nil
 		}
 		c.mark.LocalStart = base
-		// The producers and the epochs could not be derived again. A full disk is no error, because the drop is what makes room.
-		err := errors.Join(e.keepSnapshotAt(base), p.saveEpochs())
+		// Once the batches are gone, the producers and the epochs could not be derived again, so they are saved first. A full disk is no error,
+		// because the drop is what makes room.
+		err := errors.Join(c.keepSnapshotAt(base), p.saveEpochs())
 		if err != nil && (!vfs.IsTransient(err) || errors.Is(err, segment.ErrSync)) {
 			return p.log.ioFailed(err)
 		}
@@ -100,7 +96,9 @@ func (p *Partition) DropLocal(below int64) (freed int64, err error) {
 	})
 }
 
-func (p editor) keepSnapshotAt(base int64) error {
+// keepSnapshotAt makes sure that the snapshot at the base of a segment exists and is synced.
+func (c *change) keepSnapshotAt(base int64) error {
+	p := c.p
 	saved, err := p.snapshots.at(base)
 	if err != nil {
 		return err
@@ -156,4 +154,14 @@ func (p *Partition) AdoptEpochs(tiered []epoch.Entry) {
 	if p.epochs.adoptInHoles(tiered) {
 		p.manifest.markDue()
 	}
+}
+
+func (p editor) LeaveTier() error {
+	return p.commit(p.by, func(c *change) error {
+		if c.tiered {
+			c.raiseStart(p.LocalStart())
+			c.tiered = false
+		}
+		return nil
+	})
 }

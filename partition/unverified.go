@@ -16,8 +16,12 @@ import (
 // maxUnverifiedRanges bounds the pieces that scattered reads can leave. Beyond it, some batches are verified twice.
 const maxUnverifiedRanges = 256
 
-// Unverified has the offsets that a recovery has skipped, and that nobody has verified since (partition.P17). A disk is most likely to
-// lose synced writes in a crash, and some clients do not compare checksums. It is safe for concurrent use, and nil has no offsets.
+// Unverified has the offsets that a recovery has skipped, and that nobody has verified since. It is safe for concurrent use, and nil has no
+// offsets.
+//
+// Say that the recovery point was 0 and the durable point 8900, so that Open has not looked at 0 to 8899. A disk is most likely to lose synced
+// writes in a crash, and some clients do not compare checksums. So Read returns those batches only after it has verified them once
+// (partition.P17). The name of an empty file carries the offsets over further restarts.
 type Unverified struct {
 	p *Partition
 	// bytesPerOffset is the average of the skipped segments at Open.
@@ -33,7 +37,7 @@ type Unverified struct {
 }
 
 // Unverified returns nil unless a recovery has left work for Unverified.VerifyNewest.
-func (p *Partition) Unverified() *Unverified { return p.checks.unverified.Load() }
+func (p *Partition) Unverified() *Unverified { return p.unverified.Load() }
 
 // openUnverified joins what this Open has skipped with what earlier ones have left, according to the names in the log's folder.
 func openUnverified(p *Partition, skipped offsetRange, names []string) {
@@ -50,7 +54,7 @@ func openUnverified(p *Partition, skipped offsetRange, names []string) {
 	skipped = offsetRange{max(skipped.from, p.LocalStart()), min(skipped.to, p.LogEndOffset())}
 	if skipped.from < skipped.to {
 		u.ranges, u.bytesPerOffset = []offsetRange{skipped}, bytesPerOffset(p, skipped)
-		p.checks.unverified.Store(u)
+		p.unverified.Store(u)
 	}
 	u.save()
 }
@@ -204,7 +208,7 @@ func (u *Unverified) save() {
 		return
 	}
 	u.renameFile("")
-	u.p.checks.unverified.Store(nil)
+	u.p.unverified.Store(nil)
 }
 
 // renameFile removes the file if the name is empty. It needs no sync: until the next manifest has synced the folder, another recovery

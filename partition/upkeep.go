@@ -15,7 +15,7 @@ import (
 func (p *Partition) Upkeep(now time.Time) (flushDue, more bool) {
 	var expired []string
 	p.mu.Lock()
-	if !p.mu.closed {
+	if !p.closed {
 		interval := p.Config().FlushInterval
 		unflushed := interval != math.MaxInt64 && p.synced.End() < p.LogEndOffset()
 		flushDue = unflushed && now.Sub(p.synced.lastSyncLocked()) >= interval

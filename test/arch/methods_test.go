@@ -25,7 +25,6 @@ var largeTypes = map[string]int{
 	"internal/broker.replica":   160,
 	"internal/broker.Broker":    172,
 	"internal/tier.Partition":   158,
-	"partition.Partition":       192,
 	"partition/segment.Segment": 145,
 }
 

@@ -26,7 +26,8 @@ type openTxn struct {
 
 // begin starts a reading.
 func (o *outcomes) begin() {
-	if o.open = map[int64]openTxn{}; o.unmarked == nil {
+	o.open = map[int64]openTxn{}
+	if o.unmarked == nil {
 		o.unmarked = map[int64][]offsetRange{}
 	}
 }
@@ -36,7 +37,7 @@ func (o *outcomes) admit(b record.Batch, aborted bool) bool {
 	id, at := b.ProducerID(), b.BaseOffset()
 	switch {
 	case b.IsControl():
-		if m, ok, _ := markerBatch(b); ok { // applyBatch reports a bad marker
+		if m, ok, _ := markerBatch(b); ok { // applyBatch reports a bad marker.
 			o.close(id, at, m.Commit, !m.Commit)
 		}
 	case !b.IsTransactional():
@@ -56,7 +57,7 @@ func (o *outcomes) admit(b record.Batch, aborted bool) bool {
 
 // close ends a producer's transaction at an offset. commits and aborts say what the log makes of it.
 func (o *outcomes) close(id, at int64, commits, aborts bool) {
-	if t := o.open[id]; t.committed && !commits || t.aborted && !aborts {
+	if t := o.open[id]; (t.committed && !commits) || (t.aborted && !aborts) {
 		o.unmarked[id] = append(o.unmarked[id], offsetRange{t.first, at})
 	}
 	delete(o.open, id)

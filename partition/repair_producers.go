@@ -16,8 +16,8 @@ import (
 // at another hole, whose repair will go on from there. All of this is true of the damaged log too, so it precedes the swap (partition.P9).
 func (r *repair) correctFrom(ctx context.Context, base int64) error {
 	p := r.p
-	p.checks.rebuilding.Lock()
-	defer p.checks.rebuilding.Unlock()
+	p.rebuilding.Lock()
+	defer p.rebuilding.Unlock()
 	for done := r.holed; !done; {
 		s := p.log.From(base)[0]
 		saved, err := p.snapshots.at(base)
@@ -69,8 +69,8 @@ func (r *repair) leavesTxnOpen() bool {
 
 // agreesWith reports whether a snapshot has the same open transactions as the repaired log, and knows every producer's last batch.
 func (r *repair) agreesWith(saved *producer.State) bool {
-	for atSource := range saved.All() {
-		if own, ok := r.producers.Get(atSource.ProducerID); atSource.TxnFirstOffset >= 0 && (!ok || own.TxnFirstOffset < 0) {
+	for inSnapshot := range saved.All() {
+		if own, ok := r.producers.Get(inSnapshot.ProducerID); inSnapshot.TxnFirstOffset >= 0 && (!ok || own.TxnFirstOffset < 0) {
 			return false
 		}
 	}
@@ -78,12 +78,12 @@ func (r *repair) agreesWith(saved *producer.State) bool {
 	expiration, now := r.p.producers.expirationMs(), time.Now().UnixMilli()
 	r.p.mu.Unlock()
 	for own := range r.producers.All() {
-		atSource, ok := saved.Get(own.ProducerID)
+		inSnapshot, ok := saved.Get(own.ProducerID)
 		if !ok && own.TxnFirstOffset < 0 && now-own.LastTimestamp >= expiration {
 			continue
 		}
-		if !ok || atSource.TxnFirstOffset != own.TxnFirstOffset || atSource.Epoch < own.Epoch ||
-			atSource.Epoch == own.Epoch && atSource.LastOffset < own.LastOffset {
+		behind := inSnapshot.Epoch < own.Epoch || (inSnapshot.Epoch == own.Epoch && inSnapshot.LastOffset < own.LastOffset)
+		if !ok || inSnapshot.TxnFirstOffset != own.TxnFirstOffset || behind {
 			return false
 		}
 	}

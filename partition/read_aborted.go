@@ -3,12 +3,13 @@ package partition
 import (
 	"slices"
 	"sort"
+	"sync/atomic"
 
 	"github.com/kbroker/kbroker/partition/segment"
 )
 
-// aborted collects the aborted transactions that overlap the read. It searches from the first segment until an entry
-// proves that no more can follow.
+// aborted collects the aborted transactions that overlap the read. Each is listed in the segment that has its marker, which may be much
+// later. So the search goes on until an entry shows that no transaction below the end of the read was still open.
 func (v *view) aborted(segs []*segment.Segment, pos, end, upper, from int64, res *ReadResult) error {
 	first, bounded := segs[0], pos >= end
 	for more := true; more; segs = segs[1:] {
@@ -37,10 +38,25 @@ func (v *view) aborted(segs []*segment.Segment, pos, end, upper, from int64, res
 	return nil
 }
 
-// abortFree lists long runs of sealed segments without aborted transactions, in order. It is valid for one checks.shape.
-type abortFree struct {
-	shape uint32
+// abortFreeCache remembers long runs of sealed segments without aborted transactions. A marker may lie in any later segment, so a consumer
+// that is a thousand segments behind would otherwise look at all of them in every read.
+type abortFreeCache struct{ known atomic.Pointer[abortFreeRuns] }
+
+// abortFreeRuns is immutable, and valid for one localLog.editCount. The runs are in order.
+type abortFreeRuns struct {
+	edits uint32
 	runs  []offsetRange
+}
+
+func (c *abortFreeCache) load(edits uint32) []offsetRange {
+	if known := c.known.Load(); known != nil && known.edits == edits {
+		return known.runs
+	}
+	return nil
+}
+
+func (c *abortFreeCache) store(edits uint32, runs []offsetRange) {
+	c.known.Store(&abortFreeRuns{edits, runs})
 }
 
 // longRun is the number of segments from which a run is worth remembering.
@@ -51,11 +67,8 @@ func (v *view) skipAbortFree(segs []*segment.Segment) ([]*segment.Segment, error
 	if len(segs) == 0 {
 		return nil, nil
 	}
-	shape := v.p.log.editCount()
-	var runs []offsetRange
-	if known := v.p.checks.abortFree.Load(); known != nil && known.shape == shape {
-		runs = known.runs
-	}
+	edits := v.p.log.editCount()
+	runs := v.p.abortFree.load(edits)
 	run, looked := offsetRange{from: segs[0].Base()}, 0
 	for ; len(segs) > 0; segs = segs[1:] {
 		i := sort.Search(len(runs), func(i int) bool { return runs[i].to > segs[0].Base() })
@@ -63,32 +76,23 @@ func (v *view) skipAbortFree(segs []*segment.Segment) ([]*segment.Segment, error
 			run.from = min(run.from, runs[i].from)
 			segs = segs[sort.Search(len(segs)-1, func(j int) bool { return segs[j].Base() >= runs[i].to }):]
 		}
-		run.to = segs[0].Base() // the last one may be active, and is never part of a run
+		run.to = segs[0].Base() // The last one may be active, and is never part of a run.
 		v.use(segs[0])
 		has, err := segs[0].HasAborted()
 		if err != nil {
 			return nil, err
 		}
-		if looked++; has {
+		looked++
+		if has {
 			break
 		}
 	}
 	if looked > longRun && !v.stale() {
 		runs = slices.DeleteFunc(slices.Clone(runs), func(r offsetRange) bool {
-			return r.to <= v.local || r.from < run.to && r.to > run.from
+			return r.to <= v.local || (r.from < run.to && r.to > run.from)
 		})
 		at := sort.Search(len(runs), func(i int) bool { return runs[i].from > run.from })
-		v.p.checks.abortFree.Store(&abortFree{shape, slices.Insert(runs, at, run)})
+		v.p.abortFree.store(edits, slices.Insert(runs, at, run))
 	}
 	return segs, nil
-}
-
-// CleanableBelow returns the offset up to which a damaged log may be compacted. ok is false if the log has no damage.
-func (p *Partition) CleanableBelow() (offset int64, ok bool, err error) {
-	list := p.Damage()
-	if len(list) == 0 {
-		return 0, false, nil
-	}
-	offset, err = p.history.settledBelow(list[0])
-	return min(offset, p.log.From(list[0].From)[0].Base()), true, err
 }

@@ -43,6 +43,3 @@ func (p *Partition) ReadAfter(end Position, r ReadRequest) (ReadResult, error) {
 	res.Records = records
 	return res, nil
 }
-
-// NextSegment returns the base offset of the segment after the one that holds offset. ok is false if there is none.
-func (p *Partition) NextSegment(offset int64) (base int64, ok bool) { return p.log.nextBase(offset) }

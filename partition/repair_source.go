@@ -75,13 +75,15 @@ type sourceCheck struct {
 func (r *repair) newSourceCheck(from int64, h segment.Hole) (*sourceCheck, error) {
 	c := &sourceCheck{repair: r, next: from, floor: from, limit: h.To, epochAfter: math.MaxInt32}
 	if from <= r.p.LocalStart() && !r.repaired {
-		if c.floor = h.From; r.old.Base() == r.p.FirstSegmentBase() && r.new.Pos() == 0 && len(r.new.Segments()) == 1 && !r.holed {
+		c.floor = h.From
+		if r.old.Base() == r.p.FirstSegmentBase() && r.new.Pos() == 0 && len(r.new.Segments()) == 1 && !r.holed {
 			c.floor = 0
 		}
 	}
 	var x segment.Expect
 	r.p.withEpochs()(&x)
-	if c.onRecord = x.Epoch; x.Epoch == nil {
+	c.onRecord = x.Epoch
+	if x.Epoch == nil {
 		return nil, seglog.ErrChanged
 	}
 	after, ok, err := r.p.log.firstBatchFrom(h.To)
@@ -111,11 +113,13 @@ func (c *sourceCheck) batch(b record.Batch, err error) error {
 	return nil
 }
 
-// checkEpoch compares a batch with the epochs on record. In a copy of a compacted log an epoch may have begun earlier than they say.
+// checkEpoch compares a batch with the epochs on record. If offset 40 was of epoch 5 here and is of epoch 4 there, the source has diverged,
+// and has another record. But in a copy of a compacted log, an epoch may have begun earlier than the record says.
 func (c *sourceCheck) checkEpoch(b record.Batch) error {
 	got, at := b.LeaderEpoch(), max(b.BaseOffset(), c.next)
 	want, certain := c.onRecord(at)
-	if certain && (got < want || got > want && at >= c.p.GapsBelow()) || got < c.epoch || got > c.epochAfter {
+	contradictsRecord := got < want || (got > want && at >= c.p.GapsBelow())
+	if (certain && contradictsRecord) || got < c.epoch || got > c.epochAfter {
 		return fmt.Errorf("the batch at offset %d has leader epoch %d, this log has %d there", b.BaseOffset(), got, want)
 	}
 	c.imported.Assign(got, at)

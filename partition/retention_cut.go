@@ -23,14 +23,15 @@ const (
 )
 
 func (p editor) CutFirstSegment(now time.Time, room int64) (freed int64, err error) {
-	if err := p.Err(); err != nil || !p.mayExpireTier() { // a cut moves the log start, which would delete the tier
+	keep := retentionOf(p, now)
+	if err := p.Err(); err != nil || !keep.mayExpireTier() { // A cut moves the log start, which would delete the tier.
 		return 0, err
 	}
 	generation, first := p.Generation(), p.log.Segments()[0]
 	least := max(minCutBytes, first.Size()/minCutShare, first.Size()-room)
-	at, err := p.findCut(first, now, least)
+	at, err := keep.findCut(first, least)
 	if err == nil && at.Pos >= least {
-		freed, err = at.Pos, p.cutAt(generation, first, at)
+		freed, err = at.Pos, cutAt(p, generation, first, at)
 	}
 	switch {
 	case err == nil:
@@ -43,29 +44,29 @@ func (p editor) CutFirstSegment(now time.Time, room int64) (freed int64, err err
 
 // findCut returns the first batch of s that must stay. The position is 0 if it certainly lies before least. The check of
 // a segment with nothing to delete reads no file.
-func (p editor) findCut(s *segment.Segment, now time.Time, least int64) (at segment.Found, err error) {
+func (keep retention) findCut(s *segment.Segment, least int64) (at segment.Found, err error) {
 	if s.Size() <= least {
 		return at, nil
 	}
-	o := p.Offsets()
-	expired, err := p.expiredBelow(s, now, least)
+	o := keep.p.Offsets()
+	expired, err := keep.expiredBelow(s, least)
 	// Data of an open transaction stays, because a replay of the shorter log must find where it begins.
-	keep := max(o.LogStart, min(expired, o.LastStable))
-	if err != nil || keep <= s.Base() {
+	first := max(o.LogStart, min(expired, o.LastStable))
+	if err != nil || first <= s.Base() {
 		return at, err
 	}
-	if at, _, err = s.Find(keep); err != nil {
+	if at, _, err = s.Find(first); err != nil {
 		return at, err
 	}
-	if damaged := p.holes.errorJustBefore(at.Header.BaseOffset) != nil; damaged { // other replicas may have to keep the lost records
+	if damaged := keep.p.holes.errorJustBefore(at.Header.BaseOffset) != nil; damaged { // Other replicas may have to keep the lost records.
 		at = segment.Found{}
 	}
 	return at, nil
 }
 
 // expiredBelow returns the offset below which retention allows to delete the records of the first segment.
-func (p editor) expiredBelow(s *segment.Segment, now time.Time, least int64) (offset int64, err error) {
-	keep := p.retention(now)
+func (keep retention) expiredBelow(s *segment.Segment, least int64) (offset int64, err error) {
+	p := keep.p
 	if excess := p.log.Size() - keep.bytes; keep.bytes >= 0 && excess >= least {
 		err = s.Headers(0, func(f segment.Found) bool {
 			if f.End() <= excess {
@@ -77,22 +78,22 @@ func (p editor) expiredBelow(s *segment.Segment, now time.Time, least int64) (of
 	if err != nil || keep.age < 0 {
 		return offset, err
 	}
-	if old, err := keep.tierHasExpired(p.Partition, s); !old {
+	if old, err := keep.tierHasExpired(s); !old {
 		return offset, err
 	}
-	oldest := now.Add(-keep.age).UnixMilli()
+	oldest := keep.now.Add(-keep.age).UnixMilli()
 	if first, err := s.FirstTime(); err != nil || first < 0 || first >= oldest {
 		return offset, err
 	}
 	young, found, err := s.FindTime(oldest)
-	if !found { // Retain has left the segment because its end is not committed
+	if !found { // Retain has left the segment because its end is not committed.
 		return p.HighWatermark(), err
 	}
 	return max(offset, young.Header.BaseOffset), err
 }
 
 // cutAt replaces the first segment with one that begins at a batch of it.
-func (p editor) cutAt(generation uint64, first *segment.Segment, at segment.Found) error {
+func cutAt(p editor, generation uint64, first *segment.Segment, at segment.Found) error {
 	// The log start moves first, or a reader would skip the missing records without an error.
 	if err := p.SetLogStartOffset(at.Header.BaseOffset); err != nil {
 		return err

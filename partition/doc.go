@@ -1,6 +1,5 @@
-// Package partition is one replica of one partition: its log, its producer state, its leader epochs, and the offsets that
-// bound reads. It appends as a leader or a follower, reads, truncates and applies retention. It knows nothing of other
-// replicas (see replication/isr), parks no request and owns no goroutine.
+// Package partition is one replica of one partition: its log, its producers, its leader epochs, and the offsets that bound reads. It knows
+// nothing of other replicas (see replication/isr), parks no request and owns no goroutine.
 // It is meant for other programs too: Open, the appends and Read work on a log that no broker has open. The options and methods
 // that mention a type under internal/ serve only kbroker's broker.
 //
@@ -8,54 +7,78 @@
 //	    |              |                    |               |
 //	    +-- readable --+-- read_uncommitted +-- followers --+
 //
-// Files of the folder, beside those of the segments (package partition/segment):
+// # The problem
 //
-//	leader-epoch-checkpoint     where each leader epoch begins
-//	partition.metadata          the topic's id
-//	manifest.tmp                what the log must hold, with a checksum
-//	summary-S-E-G.deleted       empty; its name repeats the offsets of the manifest
-//	durable-point.deleted       a synced position inside a segment, with all that a scan knows there
-//	unverified-F-T.deleted      empty; its name has the offsets that a recovery has skipped, until they are verified
-//	OFFSET.damaged              the bad bytes of a hole whose segment has been rewritten
-//	OFFSET.snapshot             the producers as they were at OFFSET: at each segment's base and at a clean stop
-//	tiered-ID-S-L-F-G-E.log     empty; its name says which part of the log is in tiered storage (seglog.TierMark)
-//	journal-ID.id               empty; the entries with this ID in the log directory's journal belong to this log
-//	restart.plan                a restart at the end of the tier, while it is carried out
+// Appends are not synced, so a crash may take the end of the log. That is harmless: the log is shorter, and fetches the rest again. But a
+// disk may also lose records that were synced, and Kafka's files cannot tell that from a crash, from retention or from compaction. The loss
+// then goes unnoticed, and other replicas copy it. So most of this package keeps three cases apart:
 //
-// In a tiered log the disk begins at LocalStart, which may lie above the log start. Reads, checks and repairs cover
-// only the disk. The leader epochs cover the whole log. DropLocal raises the local start, and Prepend lowers it.
+//	torn tail  unsynced bytes that a power failure has spoiled   Open cuts them off
+//	gap        offsets that compaction has removed               reads skip them
+//	hole       any other missing offsets (Damage)                reads stop there, until Repair fills it
 //
-// Invariants:
+// A manifest states what the log must hold. A change first takes back, durably, every statement that it is going to make false: in the
+// manifest, the journal and the durable point. Only then does it touch a segment. A statement is added only after the sync that makes it true.
 //
-//	partition.P1  The offsets that a reader sees are consistent, because they are published as one value.
-//	partition.P2  The log end is published only after the records below it were written completely.
-//	partition.P3  A failed write leaves nothing in the log. If that cannot be ensured, the partition goes offline.
-//	partition.P4  An offline partition answers every call with KAFKA_STORAGE_ERROR and the cause, and touches nothing.
-//	partition.P5  The recovery point never passes what was synced: log, indexes, and the snapshot at each segment's base. If it is at
-//	    the base of a provisional segment (seglog.L6), recovery does not trust the preceding segment either.
-//	partition.P6  After an unclean stop, bytes above the recovery point that a power failure explains are a torn tail and are truncated.
-//	    All other damage is a hole (Damage): it moves no bound and takes nothing offline, and no read passes it silently.
-//	partition.P7  The epoch file covers all records below the recovery point. Recovery reads later epochs from the records, so an
-//	    epoch without records may be lost. The file omits deleted records; if a crash brings some back, Open scans them.
-//	partition.P8  The manifest never claims more than the files hold. It is weakened durably before a truncation, a deletion, a swap or a
-//	    new gap, and strengthened only after a sync. So whatever it misses at Open is damage.
-//	partition.P9  A segment's transaction index follows from the snapshot at its base, if there is one, and from its batches. Both may be
-//	    wrong for transactions that are open at a hole, so readers of committed data and the cleaner stop before those. Repair
-//	    corrects them before it closes the hole.
-//	partition.P10 The mark of a tiered log has its log start and its local start, and is durable before either moves. So a missing
-//	    segment is never taken for a new log start, which would delete the tier.
-//	partition.P11 A restart of a tiered log is atomic: the log has its old records, or none with the new epochs and producers.
-//	partition.P12 Records leave an open log only through commit, which checks that the log is online, that the change still fits it,
-//	    and that its authority covers every committed record that would go. Others stay, or are set aside before a truncation.
-//	partition.P13 All files are reached through one handle. Abandon revokes it, so no job of this log can touch a later log
-//	    with the same path.
-//	partition.P14 The segments that entries with a journal ID name only grow or are deleted. Before any other change, commit syncs them and
-//	    durably removes that ID's file. So a replay brings nothing back that was truncated or compacted.
-//	partition.P15 The durable point is only a shortcut: going on from it gives what a scan of its whole segment would. It gets its name
-//	    after the batches and index entries below it are synced, and is durably removed before any of them, or the producers or
-//	    epochs that follow from them, change. It never decides which records exist or count as synced.
-//	partition.P16 The progress of erasure rises only after the swaps of a pass are durable, and covers only offsets that the log had when
-//	    the pass began. commit lowers it durably before records of another copy can take such an offset, and voids a running pass.
-//	partition.P17 Read returns a batch that a recovery has skipped only after it was verified, also after further restarts. That
-//	    verification takes the log's lock for a moment.
+// # Reading the code
+//
+// Each piece of state has one owner, which explains its rules at the top of its first file. The operations say in which order the owners act.
+// Read partition.go first, and then the operation and the owners that your question is about. testdata/stories shows the file operations and
+// the outcome of common cases, with one short file for each.
+//
+//	Operation            What happens when                          Go on with
+//	append.go            a leader appends, or its write fails       producers.go for retries, log_files.go for errors
+//	roll.go, flush.go    a segment is full, or a sync is due        synced.go; flush_volume.go for many logs at once
+//	read.go              a read meets a bound, a gap or a hole      read_view.go if the log changes meanwhile, lookup.go for times
+//	follow.go            a follower copies batches, also with gaps  epochs_copy.go
+//	commit.go            records leave the log, in any way          authority.go, and then one of the next four
+//	  truncate.go        the end is cut                             restart.go if nothing stays
+//	  starts.go          the log start moves                        retention.go decides where to; retention_cut.go on a full disk
+//	  swap.go            compaction replaces segments               erasure_pass.go erases single records that way
+//	  download.go        records come back from tiered storage      tier.go drops them, export.go uploads them
+//	open.go, close.go    the log starts or stops                    recover.go after a crash, manifest_open.go for lost files
+//	repair.go            another replica fills a hole               scrub.go finds holes, lostmarkers.go gives them up
+//
+//	Owner         State                                             Files in the log's folder
+//	log*.go       segments, bounds, whether the log is offline      those of package segment; tiered-*.log has the starts of a tiered log
+//	holes.go      which missing offsets are holes
+//	manifest*.go  what the log must hold                            manifest.tmp; the name of summary-*.deleted repeats its offsets
+//	synced*.go    the recovery point, and the journal               journal-ID.id
+//	epochs*.go    where each leader epoch begins                    leader-epoch-checkpoint
+//	producers.go  the producers at the log end
+//	history.go    the producers at any other offset
+//	snapshots.go  the producers at each roll and clean stop         OFFSET.snapshot
+//	points*.go    shortcuts for a recovery or a truncation          durable-point.deleted; see unverified.go for what they skip
+//
+// erasure.go, keptbytes.go, rolltimer.go and upkeep.go have smaller owners. types.go and damage.go have the exported types, and queries.go and
+// editor.go only pass calls on. Suffixes such as .tmp and .deleted make Apache Kafka remove a file that it would not keep right.
+//
+// # Locks
+//
+// The order is Partition.rebuilding, Partition.changing, Partition.mu, and last the locks inside snapshotFiles, pointFile and Unverified.
+// An append needs only mu, and an ordinary read no lock. Partition says what each of its locks guards.
+//
+// # Rules
+//
+// Other packages and the manual cite these by number. Each stands in full, with its reason, in the file that is named here.
+//
+//	partition.P1   log.go             The bounds are published as one value.
+//	partition.P2   append.go          The log end is published after its records are written.
+//	partition.P3   log_files.go       A failed write leaves nothing in the log, and a failed sync takes it offline.
+//	partition.P4   log_files.go       An offline log refuses appends, reads and changes.
+//	partition.P5   synced.go          The recovery point never passes what was synced.
+//	partition.P6   recover.go         Only a torn tail is cut. Other damage is a hole.
+//	partition.P7   epochs.go          The epoch file covers the records below the recovery point.
+//	partition.P8   manifest.go        The manifest never claims more than the files hold.
+//	partition.P9   history.go         Nobody relies on the outcome of a transaction that is open at a hole.
+//	partition.P10  log_tiermark.go    The starts of a tiered log are durable before they move.
+//	partition.P11  restart.go         The restart of a tiered log is atomic.
+//	partition.P12  commit.go          Records leave only through commit, and committed ones with an authority or a saved copy.
+//	partition.P13  log_files.go       An abandoned log cannot touch its folder.
+//	partition.P14  synced_journal.go  Segments that the journal names only grow or are deleted.
+//	partition.P15  points.go          The durable point is only a shortcut.
+//	partition.P16  erasure.go         The progress of erasure falls before records can come back.
+//	partition.P17  unverified.go      Batches that a recovery has skipped are verified before they are read.
+//
+// A comment that begins with "mutant:" marks a line that a test switches off, to show that the rule is needed.
 package partition

@@ -117,8 +117,13 @@ func unreadableAt(s *segment.Segment, offset int64) (h segment.Hole, ok bool) {
 	return h, false
 }
 
-// markLost turns the segments whose log files have been removed into holes, and reports whether there were any.
-func (p *Partition) markLost() (marked bool) {
+// markLost takes the error of a read. If a file is missing, it turns the segments whose log files have been removed into holes, and reports
+// whether there were any. The rest of the log stays online, and a repair can bring those records back.
+func (p *Partition) markLost(cause error) (marked bool) {
+	if !errors.Is(cause, fs.ErrNotExist) {
+		return false
+	}
+	// Under these locks no segment is being renamed, so a missing file is really lost.
 	p.changing.Lock()
 	defer p.changing.Unlock()
 	p.mu.Lock()
@@ -131,13 +136,16 @@ func (p *Partition) markLost() (marked bool) {
 		if _, err := p.log.fs().Stat(s.LogPath()); !errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
-		if s.MarkLost(x.End) != nil { // the whole directory is gone
+		if err := s.MarkLost(x.End); err != nil { // The whole folder is gone.
 			return false
 		}
 		p.log.markDirtyLocked()
 		marked = true
 		p.asOwner.HolesChanged(s)
-		if s == p.log.Active() && s.Size() > 0 && p.rollLocked(p.LogEndOffset()) != nil {
+		if s != p.log.Active() || s.Size() == 0 {
+			continue
+		}
+		if err := p.rollLocked(p.LogEndOffset()); err != nil { // Appends go on in a new segment, behind the hole.
 			return false
 		}
 	}

@@ -36,7 +36,8 @@
 //	  starts.go          the log start moves                        retention.go decides where to; retention_cut.go on a full disk
 //	  swap.go            compaction replaces segments               erasure_pass.go erases single records that way
 //	  download.go        records come back from tiered storage      tier.go drops them, export.go uploads them
-//	open.go, close.go    the log starts or stops                    recover.go after a crash, manifest_open.go for lost files
+//	open.go, close.go    the log starts or stops                    recover.go after a crash, manifest_open.go for lost files,
+//	                                                                manifest_backups.go for files that were copied in
 //	repair.go            another replica fills a hole               scrub.go finds holes, lostmarkers.go gives them up
 //
 //	Owner         State                                             Files in the log's folder
@@ -48,10 +49,14 @@
 //	producers.go  the producers at the log end
 //	history.go    the producers at any other offset
 //	snapshots.go  the producers at each roll and clean stop         OFFSET.snapshot
-//	points*.go    shortcuts for a recovery or a truncation          durable-point.deleted; see unverified.go for what they skip
+//	points*.go    shortcuts for a recovery or a truncation          durable-point.deleted
 //
 // erasure.go, keptbytes.go, rolltimer.go and upkeep.go have smaller owners. types.go and damage.go have the exported types, and queries.go and
-// editor.go only pass calls on. Suffixes such as .tmp and .deleted make Apache Kafka remove a file that it would not keep right.
+// editor.go only pass calls on.
+//
+// The suffixes .tmp and .deleted make a program that would not keep such a file right remove it: an earlier release, and for .deleted also
+// Apache Kafka. The folder may also hold segments.plan (swap.go), restart.plan (restart.go), unverified-*.deleted (unverified.go),
+// OFFSET.damaged (keptbytes.go), and partition.metadata with the topic's id (package checkpoint).
 //
 // # Locks
 //

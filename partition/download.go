@@ -67,11 +67,12 @@ func (p *Partition) Prepend(d Download) error {
 }
 
 func (w *download) run() error {
+	// A transaction that reaches from the download onto the disk gets its outcome from there, so it must have ended.
 	if stable := w.p.LastStableOffset(); stable < w.To {
 		return fmt.Errorf("the replica has yet to fetch the end of the transaction at offset %d", stable)
 	}
 	err := w.write()
-	if err == nil && len(w.outcomes.unmarked) > 0 {
+	if err == nil && len(w.outcomes.unmarked) > 0 { // Some markers are missing; see download_outcomes.go.
 		if err = w.new.Discard(); err == nil {
 			err = w.write()
 		}
@@ -187,7 +188,8 @@ func (w *download) joinDisk() error {
 }
 
 // prependSegments installs the segments while they are still below the local start, where nobody reads them and any later change
-// drops them. The manifest then makes them a part of the log (partition.P10).
+// drops them. The manifest then makes them a part of the log, and the tier mark follows. If the local start moved from 100 to 0 first, a
+// crash would leave a hole at 0 to 99.
 func (c *change) prependSegments() error {
 	p, d := c.p, c.download
 	p.holes.raiseGapsBelow(d.lastGap)

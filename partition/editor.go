@@ -59,7 +59,7 @@ func (p *Partition) CutFirstSegment(now time.Time, room int64) (freed int64, err
 }
 
 // LeaveTier gives up the offsets that are only in the tier, and removes the mark. The disk keeps all that it has, so the
-// owner must see to it that no replica which ends below FetchFloor goes on with this log.
+// caller must see to it that no replica which ends below FetchFloor goes on with this log.
 func (p *Partition) LeaveTier() error { return p.unstated().LeaveTier() }
 
 // Replace durably swaps old segments for cleaned ones; see seglog.Log.Replace. seglog.ErrChanged means that the log was
@@ -69,5 +69,5 @@ func (p *Partition) Replace(generation uint64, old, new []*segment.Segment) erro
 	return p.unstated().Replace(generation, old, new)
 }
 
-// Files is the handle for other files that the owner keeps in the log's folder (partition.P13).
+// Files is the handle for other files that the caller keeps in the log's folder (partition.P13).
 func (p editor) Files() *vfs.Revocable { return p.log.fs() }

@@ -47,7 +47,7 @@ func (e erasure) Pass(ctx context.Context, o erasing.Pass, room func(n int) erro
 	refills, done := e.Refills(), p.erasure.load()
 	w := &erasurePass{Pass: o, p: p, room: room, generation: p.Generation(), trusted: o.Trusted(done.progress)}
 	bounds := p.Offsets()
-	segs := p.Segments() // after the bounds, because an append may roll
+	segs := p.Segments() // These come after the bounds, because an append may roll.
 	p.changing.Unlock()
 
 	w.Below = min(w.Below, bounds.LogStart)

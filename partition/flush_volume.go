@@ -24,7 +24,7 @@ type volumeFlush struct {
 	last *segment.Segment
 	// newID is the journal ID that this flush has given the log, or 0.
 	newID journal.ID
-	// epochs is the new epoch file, or nil if the present one covers the records (partition.P7). It is first written to epochPath.
+	// epochs is the new epoch file, or nil if the present one covers the records. It is first written to epochPath.
 	epochs        []byte
 	epochPath     string
 	epochsRenamed bool
@@ -53,7 +53,8 @@ func (d durability) BeginVolumeFlush(v interface{ Holds(vfs.File) bool }, attach
 	unsynced := p.log.Unsynced(from)
 	f.epochs = p.epochs.unsavedText()
 	p.mu.Unlock()
-	// Two provisional segments must get their plain names in order, with a sync between them (seglog.L6).
+	// Two provisional segments must get their plain names in order, with a sync between them. A power failure could otherwise keep only the
+	// second name, which vouches for all earlier segments (seglog.L6).
 	if p.Err() != nil || slices.ContainsFunc(unsynced[:len(unsynced)-1], (*segment.Segment).Provisional) {
 		return f, false
 	}
@@ -63,7 +64,10 @@ func (d durability) BeginVolumeFlush(v interface{ Holds(vfs.File) bool }, attach
 		}
 	}
 	f.snapshots, f.snapshotRemovals = p.snapshots.unsynced(from)
-	return f, f.succeeded(p.snapshots.prepareSync(from)) && f.writeEpochs()
+	if err := p.snapshots.prepareSync(from); !f.succeeded(err) {
+		return f, false
+	}
+	return f, f.writeEpochs() == nil
 }
 
 // succeeded takes the log offline after a failed write, because the system reports that only once. The ordinary Flush that follows
@@ -91,11 +95,18 @@ func (f *volumeFlush) beginAttach() bool {
 	return err == nil
 }
 
-func (f *volumeFlush) writeEpochs() bool {
-	return f.epochs == nil || (vfs.WriteFile(f.p.log.fs(), f.epochPath, f.epochs) == nil && f.p.log.prepareSync(f.epochPath) == nil)
+func (f *volumeFlush) writeEpochs() error {
+	if f.epochs == nil {
+		return nil
+	}
+	if err := vfs.WriteFile(f.p.log.fs(), f.epochPath, f.epochs); err != nil {
+		return err
+	}
+	return f.p.log.prepareSync(f.epochPath)
 }
 
-// appliesLocked reports whether the log still has the records that the first sync has covered.
+// appliesLocked reports whether the log still has the records that the first sync has covered. After a truncation to 120, other
+// records may have the offsets 120 to 199.
 func (f *volumeFlush) appliesLocked() bool {
 	return f.p.Err() == nil && f.p.log.Generation() == f.generation && !f.last.Retired()
 }
@@ -106,7 +117,11 @@ func (f *volumeFlush) Rename() bool {
 	p.changing.Lock()
 	defer p.changing.Unlock()
 	p.mu.Lock()
-	ok, currentEpochs := f.appliesLocked() && f.last.Promote() == nil, p.epochs.isCurrent(f.epochs)
+	ok, currentEpochs := f.appliesLocked(), p.epochs.isCurrent(f.epochs)
+	if ok { // The first sync has covered the earlier segments, so this one may get its plain name.
+		err := f.last.Promote()
+		ok = err == nil
+	}
 	if ok && p.manifest.lacksSegment(f.last) {
 		f.manifest = p.manifest.describeLocked(f.end.LogEnd)
 	}
@@ -114,7 +129,10 @@ func (f *volumeFlush) Rename() bool {
 	if f.manifest != nil {
 		p.manifest.draft(f.manifest)
 	}
-	f.epochsRenamed = ok && currentEpochs && p.log.fs().Rename(f.epochPath, p.log.path(epochFile)) == nil
+	if ok && currentEpochs { // Otherwise it might replace a newer file.
+		err := p.log.fs().Rename(f.epochPath, p.log.path(epochFile))
+		f.epochsRenamed = err == nil
+	}
 	return ok
 }
 
@@ -122,7 +140,7 @@ func (f *volumeFlush) Rename() bool {
 // journal takes the next ones, because recovery reads epochs above the recovery point from the records.
 func (f *volumeFlush) Finish() bool {
 	p := f.p
-	p.changing.Lock() // a Flush may still be writing the epoch file that BeginVolumeFlush took for saved
+	p.changing.Lock() // A Flush may still be writing the epoch file that BeginVolumeFlush took for saved.
 	defer p.changing.Unlock()
 	if !f.recordSyncs() {
 		return false

@@ -102,7 +102,10 @@ func (m *markerSearch) replayFrom(tier TierEnd) (producers *producer.State, err 
 	return producers, err
 }
 
-// markerSearch is one call of LostMarkers.
+// markerSearch is one call of LostMarkers. Say that producer 7 has a transaction open since offset 90, and that no replica has 100 to 109.
+// If its ABORT was among those and they simply became a gap, its next COMMIT would commit the aborted records. So a marker goes into the hole.
+// Its outcome comes from the first of these that knows it: the bad bytes, the transaction index, the tier, and what the producer did next.
+// If none does, the transaction counts as aborted, and the caller is told.
 type markerSearch struct {
 	p *Partition
 	d Damage
@@ -182,12 +185,12 @@ func (m *markerSearch) decide(txn producer.Info) error {
 	}
 	next, err := m.sequelOf(txn)
 	switch commit, decided := m.decided[txn.ProducerID]; {
-	case err != nil || next.continues:
+	case err != nil || next.continues: // Its marker is still to come.
 	case decided:
 		m.end(marker(commit), next.in != nil && next.aborts != commit)
-	case next.separate && (m.complete || next.in == m.s):
+	case next.separate && (m.complete || next.in == m.s): // It has ended in the damage, and an index that would list an abort does not.
 		m.unplaced = append(m.unplaced, marker(true))
-	case !m.complete:
+	case !m.complete: // Nothing rules out an abort.
 		m.presumed = append(m.presumed, AbortedTxn{txn.ProducerID, txn.TxnFirstOffset})
 		m.end(marker(false), next.aborts)
 	}

@@ -213,21 +213,25 @@ func (k *manifestKeeper) stageUpdate() *manifest {
 	latest, _ := k.epochs.latest()
 	end := k.synced.recoveryPoint()
 	lacksEpoch := latest.Start >= k.end && latest.Start < end
-	due := k.due.Swap(false) || k.lacksSegment(k.log.Active()) || lacksEpoch
+	markedDue := k.due.Swap(false)
+	due := markedDue || k.lacksSegment(k.log.Active()) || lacksEpoch
 	if !due || k.log.isOffline() {
 		k.mu.Unlock()
 		return nil
 	}
 	m := k.describeLocked(end)
 	k.mu.Unlock()
-	if k.stage(m) != nil {
+	if err := k.stage(m); err != nil {
 		return nil
 	}
 	return m
 }
 
 func (k *manifestKeeper) publishUpdate(staged *manifest) {
-	if staged != nil && k.publish(staged) == nil && len(staged.Damage) == 0 {
+	if staged == nil {
+		return
+	}
+	if err := k.publish(staged); err == nil && len(staged.Damage) == 0 { // The bad bytes of earlier holes are no longer needed.
 		k.mu.Lock()
 		defer k.mu.Unlock()
 		k.kept.removeAll()

@@ -16,13 +16,15 @@ import (
 type manifestFiles struct {
 	log *localLog
 	// summary is the name of the seglog.Summary, if there may be one. It implies mayExist.
-	summary   string
-	end       int64           // manifest.End of the last one
-	compacted []listedSegment // of the last one
+	summary string
+	// end and compacted are those of the last manifest.
+	end       int64
+	compacted []listedSegment
 	// drafted is what draft has written, until the next manifest is stored.
 	drafted *manifest
 	// tried is set once a manifest was read or a write was attempted.
-	tried    atomic.Bool
+	tried atomic.Bool
+	// mayExist is set if the folder may have a manifest or a summary, even a torn one. Otherwise there is nothing to weaken.
 	mayExist bool
 }
 
@@ -77,7 +79,11 @@ func (f *manifestFiles) store(m *manifest) error {
 func (f *manifestFiles) draft(m *manifest) {
 	path := f.log.path(seglog.ManifestFile)
 	f.drafted = m
-	if vfs.BeginReplace(f.log.fs(), path, encodeChecked(m)) != nil || f.log.prepareSync(vfs.TempName(path)) != nil {
+	err := vfs.BeginReplace(f.log.fs(), path, encodeChecked(m))
+	if err == nil {
+		err = f.log.prepareSync(vfs.TempName(path))
+	}
+	if err != nil {
 		f.drafted = nil
 		_ = f.log.fs().Remove(vfs.TempName(path)) // stage writes it again.
 	}
@@ -130,7 +136,7 @@ func (f *manifestFiles) weaken(m *manifest) error {
 	if !f.mayExist {
 		return nil
 	}
-	if f.store(m) != nil {
+	if err := f.store(m); err != nil {
 		return f.remove()
 	}
 	return f.log.syncFolder()
@@ -142,7 +148,8 @@ func (f *manifestFiles) weakenBeforePlan(m *manifest, syncFiles func()) error {
 	stored := false
 	if f.mayExist {
 		f.note(m)
-		stored = vfs.ReplaceFile(f.log.fs(), f.log.path(seglog.ManifestFile), encodeChecked(m)) == nil
+		err := vfs.ReplaceFile(f.log.fs(), f.log.path(seglog.ManifestFile), encodeChecked(m))
+		stored = err == nil
 	}
 	syncFiles()
 	if !stored {
@@ -152,7 +159,7 @@ func (f *manifestFiles) weakenBeforePlan(m *manifest, syncFiles func()) error {
 	if err := f.log.syncFolder(); err != nil {
 		return err
 	}
-	if f.summarize(m) != nil {
+	if err := f.summarize(m); err != nil {
 		return f.remove()
 	}
 	return nil

@@ -40,7 +40,7 @@ func (p *Partition) LocalStart() int64 { return p.log.localStart() }
 func (p *Partition) RecoveryPoint() int64 { return p.synced.recoveryPoint() }
 
 // DeletedBelow returns the last log start that retention, DeleteRecords or the leader has set, or 0 if none is known. The manifest
-// stores it before segments are dropped. So after a crash it tells deleted segments from lost ones, even if the owner's checkpoint of
+// stores it before segments are dropped. So after a crash it tells deleted segments from lost ones, even if the caller's checkpoint of
 // the log start is older.
 func (p *Partition) DeletedBelow() int64 { return p.manifest.deletedBelow() }
 

@@ -15,7 +15,7 @@ type Position struct {
 
 // End returns the bounds together with the position of their log end. It takes no lock.
 func (p *Partition) End() (Offsets, Position) {
-	generation := p.log.Generation() // first, as in tryRead
+	generation := p.log.Generation() // It comes first, as in tryRead.
 	b := p.log.bounds()
 	return b.Offsets, Position{Segment: b.activeBase, Byte: b.endPos, log: p, generation: generation, offset: b.LogEnd}
 }

@@ -146,7 +146,7 @@ func (p *Partition) Check(from, to int64) ([]Damage, error) {
 			at = damaged.To
 		case err == nil:
 			at = next
-		case !errors.Is(err, kerr.OffsetOutOfRange): // the bounds have moved
+		case !errors.Is(err, kerr.OffsetOutOfRange): // Otherwise the bounds have moved, and it looks again.
 			return nil, err
 		}
 	}

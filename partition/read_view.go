@@ -3,7 +3,6 @@ package partition
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -57,7 +56,7 @@ func (p *Partition) readConsistent(run func(*view) error, undo func()) error {
 			continue
 		}
 		// If the read has revealed a hole, the next one ends before it, or names it.
-		lostFile := errors.Is(err, fs.ErrNotExist) && p.markLost()
+		lostFile := p.markLost(err)
 		if !lostFile && p.holes.foundCount() == found {
 			return p.log.ioFailed(err)
 		}

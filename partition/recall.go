@@ -9,7 +9,7 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-// RecallError means that a batch may be the retry of one that is only in tiered storage. The owner should call Partition.Recall.
+// RecallError means that a batch may be the retry of one that is only in tiered storage. The caller should call Partition.Recall.
 // It is a REQUEST_TIMED_OUT, after which a producer sends the batch again and assumes nothing about its fate.
 type RecallError struct{ ProducerID int64 }
 

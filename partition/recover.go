@@ -79,6 +79,7 @@ func (r *recovery) scanUnsynced(ctx context.Context) (end int64, err error) {
 		from = max(from, pt.Base)
 	}
 	segs := p.log.Segments()
+	// If that is the base of a provisional segment, the one before it is scanned too, because nothing proves that it was synced.
 	first := len(segs) - len(p.log.Unsynced(from))
 	r.scannedFrom = segs[first].Base()
 	p.holes.expectTornFrom(r.scannedFrom)
@@ -178,7 +179,7 @@ func (r *recovery) resumeAt(pt *point) (*segment.Checker, error) {
 }
 
 // scan reads the first of some segments, and returns the end of the log so far. It cuts a torn tail, and records all other damage as holes.
-// A scan that began at a point leaves holes to one that begins at the base, because the damage may have reached below the point too.
+// A scan that began at a point leaves holes to one that begins at the base, because a damaged log neither gets nor uses a point.
 func (r *recovery) scan(segs []*segment.Segment, checker *segment.Checker, buf []byte) (end int64, torn bool, err error) {
 	p, s := r.p, segs[0]
 	// A successor with a plain name proves that this segment was synced whole. Apache Kafka makes no such promise.

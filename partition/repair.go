@@ -53,7 +53,7 @@ type snapshot struct {
 //
 // Unreadable damage is first read again, and the source is asked only for what still fails.
 //
-// The source may be compacted less than this log. The owner must therefore lower the progress of compaction to d.From first.
+// The source may be compacted less than this log. The caller must therefore lower the progress of compaction to d.From first.
 //
 // A *RefusedError is about the source's batches, and a *DamageError means that the source had none of the offsets. seglog.ErrChanged
 // means that the log or its damage has changed.

@@ -2,7 +2,6 @@ package partition
 
 import (
 	"errors"
-	"io/fs"
 
 	"github.com/kbroker/kbroker/partition/epoch"
 	"github.com/kbroker/kbroker/partition/seglog"
@@ -10,7 +9,8 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-// scrubPass is the state of a scrub between two steps.
+// scrubPass is the state of a scrub between two steps. Ordinary reads compare no checksum, and Open reads only the end of the log. So without
+// a scrub, a flipped bit at offset 50 might be found only after the other replicas have lost that record too.
 type scrubPass struct {
 	p *Partition
 	// goal is the log end when the pass began, and edits its localLog.editCount at that time. fromStart is set if it began at the log start.
@@ -56,7 +56,10 @@ func (p *Partition) Scrub(c *ScrubCursor, maxBytes int64) (res ScrubResult, err 
 		}
 		s := c.pass.s
 		c.pass.s, c.pass.fromStart = nil, false // The segment is begun again.
-		if !errors.Is(err, seglog.ErrChanged) && !s.Retired() && (!errors.Is(err, fs.ErrNotExist) || !p.markLost()) {
+		if errors.Is(err, seglog.ErrChanged) || s.Retired() {
+			break
+		}
+		if lostFile := p.markLost(err); !lostFile {
 			return res, p.log.ioFailed(err)
 		}
 		break
@@ -148,12 +151,14 @@ func (w *scrubPass) finish() (rebuilt int, err error) {
 	defer p.manifest.update()
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	// A pass that has skipped a part, or that a change has overtaken, proves nothing about the log as it is now.
 	if !w.fromStart || w.edits != p.log.editCount() || p.holes.any() || p.Err() != nil {
 		return 0, nil
 	}
 	if w.next < w.goal {
 		w.lastGap = w.goal
 	}
+	// Say that a log from Apache Kafka allows gaps below 1000, and that its last gap ends at 300. From now on, a gap above 300 is damage.
 	fewerGaps := w.lastGap < p.GapsBelow() && p.GapsBelow() > p.LocalStart()
 	if fewerGaps || p.epochs.doubtedBelow() > p.LocalStart() || p.kept.any() {
 		p.manifest.markDue()
@@ -161,6 +166,7 @@ func (w *scrubPass) finish() (rebuilt int, err error) {
 	if p.GapsBelow() <= p.LogEndOffset() { // Otherwise it shows that the copy of a compacted log is unfinished.
 		p.holes.setGapsBelow(min(w.lastGap, p.GapsBelow()))
 	}
+	// The batches have other epochs than the record, and agree among themselves. So the record is wrong.
 	if _, some := w.epochs.First(); w.epochsDiffer && some {
 		if err := p.points.discardLocked(everywhere); err != nil {
 			return 0, p.log.ioFailed(err)

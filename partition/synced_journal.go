@@ -37,8 +37,10 @@ func (s *syncState) advanceJournaled(from *journaledEnd, end *bounds) bool {
 		if old == nil || from == nil || old.id != from.id {
 			return false
 		}
-		overtaken := old.end != nil && (old.end.LogEnd > end.LogEnd || old.end.activeBase > end.activeBase)
-		if overtaken || s.journaled.CompareAndSwap(old, &journaledEnd{old.id, end, time.Now()}) {
+		if old.end != nil && (old.end.LogEnd > end.LogEnd || old.end.activeBase > end.activeBase) { // A later sync has come first.
+			return true
+		}
+		if s.journaled.CompareAndSwap(old, &journaledEnd{old.id, end, time.Now()}) {
 			return true
 		}
 	}

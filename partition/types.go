@@ -44,10 +44,10 @@ type Options struct {
 	Original *Partition
 	// NeedsUpkeep, if set, is called when Upkeep gets timed work. Unless damage is found, it is not called again until
 	// Upkeep has reported that none is left. It may run under the log's lock and must not call back. Open does not call it,
-	// so the owner must call Upkeep once after Open.
+	// so the caller must call Upkeep once after Open.
 	NeedsUpkeep func()
 	// PointDue, if set, is called when the durable point may have to advance, which can be at every append. It runs under the log's
-	// lock, so it must not block or call back. The owner must also look at the log once after Open.
+	// lock, so it must not block or call back. The caller must also look at the log once after Open.
 	PointDue func()
 	// ProducersAdded, if set, is called when an append of any kind, also a marker or a follower's, has added n producer ids. It runs under
 	// the log's lock, so it must not block or call back. The ids that Open finds and those that go show only in Partition.ProducerCount.
@@ -56,7 +56,7 @@ type Options struct {
 	// left. It must not call back.
 	Progress func(scanned, left int64)
 	// Damaged, if set, is called when Partition.Damage has grown. It may run under the log's locks, so it must not block or
-	// call back. Open does not call it, so the owner must look at Partition.Damage once after Open.
+	// call back. Open does not call it, so the caller must look at Partition.Damage once after Open.
 	Damaged func()
 	// SetAside, if set, must durably save the batches of the offsets from from up to to, which a truncation is about to remove without
 	// authority. After an error they stay in the log. It runs under the log's locks. With it, only calls through Partition.By have
@@ -99,7 +99,7 @@ type AppendResult struct {
 	LogStartOffset int64
 	// Committed is set if the high watermark has already passed the records (AppendOptions.OnlyReplica).
 	Committed bool
-	// Rolled is set if a segment was rolled. The owner should then call Flush in the background.
+	// Rolled is set if a segment was rolled. The caller should then call Flush in the background.
 	Rolled bool
 	// RecordErrors lists the refused records, if the error is about single records.
 	RecordErrors []record.RecordError

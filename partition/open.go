@@ -193,7 +193,10 @@ func (o *opener) findEnd(ctx context.Context) (end, replayedFrom int64, err erro
 		end, err = o.recovery.afterCleanStop(o.manifest)
 	} else {
 		unsyncedFrom := p.log.From(max(o.RecoveryPoint, o.localStart))[0].Base()
-		end, err = o.recovery.afterCrash(ctx)
+		end, err = o.recovery.scanUnsynced(ctx)
+		if err == nil {
+			err = o.recovery.syncWhatWasFound() // mutant: unsynced-recovery
+		}
 		replayedFrom = o.recovery.scannedFrom
 		o.skipped = offsetRange{unsyncedFrom, replayedFrom}
 	}

@@ -53,14 +53,6 @@ func (r *recovery) afterCleanStop(m *manifest) (end int64, err error) {
 	return end, err
 }
 
-func (r *recovery) afterCrash(ctx context.Context) (end int64, err error) {
-	end, err = r.scanUnsynced(ctx)
-	if err == nil {
-		err = r.syncWhatWasFound() // mutant: unsynced-recovery
-	}
-	return end, err
-}
-
 // syncWhatWasFound makes durable what a killed process may have left in the page cache only: records, renames, removals and a truncation.
 // Otherwise a later power failure could bring a plan, a snapshot or cut records back after new records have taken their offsets.
 func (r *recovery) syncWhatWasFound() error {

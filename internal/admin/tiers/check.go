@@ -295,7 +295,8 @@ func checkLeaderHasMost(p *admin.TierPartition, f tierapi.Finding) error {
 	}
 	for _, r := range p.Replicas {
 		if r.LocalStart < 0 {
-			return fmt.Errorf("broker %d may have the records; start it, or remove it from the replicas", r.Broker)
+			return fmt.Errorf("broker %d may have the records, but has not answered; try again once it runs. "+
+				"Only if it is gone for good, remove it from the replicas", r.Broker)
 		}
 		if r.LocalBytes > 0 && max(r.LocalStart, f.FirstOffset) < lostBelow {
 			return fmt.Errorf("broker %d has more of the records; make it the leader", r.Broker)

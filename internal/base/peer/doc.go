@@ -12,4 +12,6 @@
 //	peer.P6  A connection attempt has its own timeout, and may outlive the request that began it. Close ends it.
 //	peer.P7  With Options.ClusterID, no request for a node is sent before the peer has shown that it is that node of this cluster. A
 //	    mismatch is a failed attempt, so the next one looks the name up again.
+//	peer.P8  With Options.Negotiate, a request of a Pool does not fail for a connection that the peer has closed while it was idle. So a
+//	    node that has restarted is not taken for a dead one.
 package peer

@@ -32,6 +32,9 @@ type Options struct {
 	// Repeatable means that the requests of a Link are idempotent. A request that fails on a reused connection is then sent
 	// once more, because the peer may simply have closed that connection.
 	Repeatable bool
+	// CallersRetry means that the callers of a Pool repeat each failed request and conclude nothing from it. That spares the Pool the
+	// check of an idle connection (peer.P8).
+	CallersRetry bool
 	// Negotiate makes every connection ask for the peer's versions. The version of a request is then the highest that may be sent,
 	// and a request must not be in two calls at once. Its tagged fields must exist in the lower versions too: kmsg writes them in all.
 	Negotiate bool

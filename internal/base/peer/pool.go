@@ -18,6 +18,8 @@ const (
 	poolConns = 64
 	// idleAge is how long an idle connection is kept. Peers close theirs after connections.max.idle.ms.
 	idleAge = time.Minute
+	// checkAge is how long a connection may be idle before it is checked. No node restarts faster, and a busy connection is never checked.
+	checkAge = 50 * time.Millisecond
 	// idleBufferBytes is the largest request buffer that an idle connection of a Pool keeps.
 	idleBufferBytes = 64 << 10
 )
@@ -93,7 +95,7 @@ func (p *Pool) DoAt(ctx context.Context, node int32, address string, req kmsg.Re
 		if err != nil {
 			return nil, err
 		}
-		resp, sent, err := c.do(ctx, req)
+		resp, sent, err := p.send(ctx, c, req)
 		if err == nil {
 			c.in, c.borrowed = nil, nil // the answer points into one of them
 			p.release(r, c)
@@ -113,6 +115,17 @@ func (p *Pool) DoAt(ctx context.Context, node int32, address string, req kmsg.Re
 			return nil, err
 		}
 	}
+}
+
+// send first asks for the versions on a connection that has been idle (peer.P8). If the peer has restarted meanwhile, that question
+// fails instead of the request, which may not be safe to repeat.
+func (p *Pool) send(ctx context.Context, c *conn, req kmsg.Request) (resp kmsg.Response, sent bool, err error) {
+	if p.o.Negotiate && !p.o.CallersRetry && time.Since(c.used) >= checkAge {
+		if _, _, err := c.do(ctx, &kmsg.ApiVersionsRequest{}); err != nil {
+			return nil, false, err
+		}
+	}
+	return c.do(ctx, req)
 }
 
 // acquire returns an idle connection or a new one.

@@ -97,10 +97,6 @@ func ask[A, R any](
 		return result, err
 	}
 	answer, err := s.o.Send(ctx, broker, req)
-	if err != nil && ctx.Err() == nil {
-		// The first request after that broker's restart may get a connection to its old process. These operations only read.
-		answer, err = s.o.Send(ctx, broker, req)
-	}
 	if err != nil {
 		return result, err
 	}

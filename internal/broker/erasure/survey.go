@@ -68,7 +68,7 @@ func (s *Service) ask(ctx context.Context, img *metadata.Image, topics []*metada
 		for j, b := range brokers {
 			switch {
 			case errs[j] != nil:
-				v.general = append(v.general, brokerObstacle(b.ID, "it cannot be searched: "+errs[j].Error(), "bring it back, or remove it and wipe its disks"))
+				v.general = append(v.general, unsearched(b.ID, errs[j]))
 			case reports[j][i].Layout != layout:
 				v.general = append(v.general, brokerObstacle(b.ID, "the topic's replicas or leaders are changing", seeHealth))
 				v.addLoose(b.ID, &reports[j][i]) // A stray contradicts the erasure time whoever leads.
@@ -94,7 +94,7 @@ func (s *Service) askBroker(ctx context.Context, b *metadata.Broker, q copies.Qu
 		return s.searcher.search(ctx, q)
 	}
 	if b.Fenced {
-		return nil, errors.New("it is down")
+		return nil, errDown
 	}
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
@@ -114,6 +114,26 @@ func (s *Service) askBroker(ctx context.Context, b *metadata.Broker, q copies.Qu
 		err = fmt.Errorf("it has answered for %d of %d topics", len(reports), len(q.Topics))
 	}
 	return reports, err
+}
+
+// errDown is the error of a broker that the controller has fenced.
+var errDown = errors.New("it is down")
+
+// unsearched returns the obstacle for a broker without a report. One failed request does not show that the broker is lost.
+func unsearched(id int32, err error) copies.Obstacle {
+	remedy := "ask again; " + seeHealth
+	if errors.Is(err, errDown) {
+		remedy = "bring it back; only if it is gone for good, remove it and wipe its disks"
+	}
+	return brokerObstacle(id, "it cannot be searched: "+err.Error(), remedy)
+}
+
+// namesReturnedBroker reports whether a status says of a running broker that it is down.
+func namesReturnedBroker(status copies.Status, img *metadata.Image) bool {
+	return slices.ContainsFunc(status.Obstacles, func(o copies.Obstacle) bool {
+		b := img.Broker(o.Broker)
+		return b != nil && !b.Fenced && o == unsearched(b.ID, errDown)
+	})
 }
 
 func brokerObstacle(id int32, what, remedy string) copies.Obstacle {

@@ -42,9 +42,13 @@ func (s *Store) LooseCopies(cache string) (found []copies.Loose) {
 		found = append(found, d.journal.looseCopies()...)
 		loose, err := d.LooseCopies(inUse)
 		if found = append(found, loose...); err != nil {
+			remedy := "ask again; if that lasts, check the disk"
+			if d.offline() {
+				remedy = "repair the disk, or wipe it and take it out of log.dirs, and restart the broker"
+			}
 			found = append(found, copies.Loose{Of: copies.AnyTopic, Obstacle: copies.Obstacle{
 				Kind: copies.KindReplica, What: fmt.Sprintf("the log directory %s cannot be searched: %v", d.Path(), err),
-				Remedy: "repair the disk, or wipe it and take it out of log.dirs, and restart the broker", NeedsOperator: d.offline(),
+				Remedy: remedy, NeedsOperator: d.offline(),
 			}})
 		}
 	}

@@ -52,9 +52,14 @@ type Links struct {
 // New opens no connection yet.
 func New(o Options) *Links {
 	l := &Links{o: o}
-	l.forwarded, l.own = peer.NewPool(l.ToControllers()), peer.NewPool(l.ToControllers())
-	l.joins, l.markers, l.brokers = peer.NewPool(l.ToBrokers()), peer.NewPool(l.ToBrokers()), peer.NewPool(l.ToBrokers())
+	l.forwarded, l.own = newRetriedPool(l.ToControllers()), newRetriedPool(l.ToControllers())
+	l.joins, l.markers, l.brokers = newRetriedPool(l.ToBrokers()), newRetriedPool(l.ToBrokers()), peer.NewPool(l.ToBrokers())
 	return l
+}
+
+func newRetriedPool(o peer.Options) *peer.Pool {
+	o.CallersRetry = true
+	return peer.NewPool(o)
 }
 
 // Connect sets Directory. It must follow a recovery, which discards the saved addresses.

@@ -1,0 +1,59 @@
+package storage
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/test/internal/harness"
+)
+
+// withWatchedTopics has so many topics with a deadline that each broker surveys some of them.
+func withWatchedTopics(t *testing.T, test func(c *harness.Cluster)) {
+	withMarkedValue(t, func(c *harness.Cluster) {
+		for i := range 20 {
+			c.ExpectCommand(0, fmt.Sprintf("topic create watched%d --config cleanup.policy=compact --config max.compaction.lag.ms=86400000", i))
+		}
+		c.ExpectCommand(0, "compaction describe")
+		test(c)
+	})
+}
+
+func TestRestartedBrokerCanBeSearchedAtOnce(t *testing.T) {
+	withWatchedTopics(t, func(c *harness.Cluster) {
+		c.Nodes[3].Restart()
+		time.Sleep(time.Second)
+		for i := range 20 {
+			require.NotContains(c, c.ExpectCommand(0, fmt.Sprint("compaction describe watched", i)), "cannot be searched")
+		}
+	})
+}
+
+func TestAdviceToWipeABrokerEndsWhenItReturns(t *testing.T) {
+	withWatchedTopics(t, func(c *harness.Cluster) {
+		require.NoError(c, c.Nodes[3].Stop())
+		for i := range 20 {
+			_, out := c.CommandLine(fmt.Sprint("compaction describe watched", i))
+			require.Contains(c, out, "wipe its disks")
+		}
+		require.NoError(c, c.Nodes[3].Start())
+		c.AwaitInSync()
+		require.NotContains(c, c.ExpectCommand(0, "compaction describe"), "wipe")
+	})
+}
+
+func TestOneFailedRequestBringsNoAdviceToWipeABroker(t *testing.T) {
+	withWatchedTopics(t, func(c *harness.Cluster) {
+		defer c.Net.HealAll()
+		c.Net.Cut(harness.HostOf(2), harness.HostOf(3))
+		var all string
+		for i := range 20 {
+			_, out := c.CommandLine(fmt.Sprint("compaction describe watched", i))
+			all += out
+		}
+		require.Contains(c, all, "cannot be searched")
+		require.NotContains(c, all, "wipe")
+	})
+}

@@ -130,3 +130,13 @@ func TestTheFirstAddressThatAnswersIsTaken(t *testing.T) {
 		require.ErrorIs(t, err, syscall.ECONNREFUSED)
 	})
 }
+
+func TestOnlyASharedNameBeginsWithAnyAddress(t *testing.T) {
+	for ctx, want := range map[context.Context]int{t.Context(): 1, ForSharedName(t.Context()): 3} {
+		first := map[string]bool{}
+		for range 200 {
+			first[inOrder(ctx, []string{"a", "b", "c"})[0]] = true
+		}
+		require.Len(t, first, want)
+	}
+}

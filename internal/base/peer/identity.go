@@ -20,6 +20,9 @@ const AnyNode int32 = -1
 // ErrOtherCluster is in the chain of the error of a connection that has led to a node of another cluster.
 var ErrOtherCluster = errors.New("a node of another cluster answers")
 
+// ErrOtherController is in the chain of the error of a connection that has led to another controller of this cluster.
+var ErrOtherController = errors.New("another node answers")
+
 // checkIdentity returns an error unless the peer is the given node of this cluster, as far as it can tell (peer.P7). Its errors wrap
 // no Kafka error code: callers would take that for the answer to their own request.
 func (c *conn) checkIdentity(ctx context.Context, node int32) (err error) {
@@ -86,7 +89,7 @@ func (c *conn) checkController(ctx context.Context, node int32) error {
 	case kerr.InconsistentClusterID.Code:
 		return fmt.Errorf("%w at %s: %s", ErrOtherCluster, c.address, why)
 	case kerr.InvalidRequest.Code:
-		return fmt.Errorf("another node answers at %s: %s", c.address, why)
+		return fmt.Errorf("%w at %s: %s", ErrOtherController, c.address, why)
 	}
 	return nil // If this node lacks a permission, the answer to its own request says so.
 }

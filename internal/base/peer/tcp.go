@@ -3,6 +3,7 @@ package peer
 import (
 	"cmp"
 	"context"
+	"math/rand/v2"
 	"net"
 	"time"
 )
@@ -30,7 +31,22 @@ func DialTCP(ctx context.Context, network, address string) (net.Conn, error) {
 	for i, ip := range ips {
 		addresses[i] = net.JoinHostPort(ip.String(), port)
 	}
-	return dialFirst(ctx, dialer.DialContext, network, addresses)
+	return dialFirst(ctx, dialer.DialContext, network, inOrder(ctx, addresses))
+}
+
+type sharedNameKey struct{}
+
+// ForSharedName tells DialTCP that the addresses of a name may be those of several nodes. It then begins with any of them, because a
+// resolver may always put the same one first.
+func ForSharedName(ctx context.Context) context.Context {
+	return context.WithValue(ctx, sharedNameKey{}, true)
+}
+
+func inOrder(ctx context.Context, addresses []string) []string {
+	if ctx.Value(sharedNameKey{}) != nil {
+		rand.Shuffle(len(addresses), func(i, j int) { addresses[i], addresses[j] = addresses[j], addresses[i] })
+	}
+	return addresses
 }
 
 // dialFirst returns the first connection to any of the addresses, or else the error of the first address. It begins with the next

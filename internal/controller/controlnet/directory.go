@@ -30,6 +30,8 @@ type Directory struct {
 		// before the metadata has its address.
 		named bool
 		next  int
+		// own has the id and the address that the last answer of an active controller has named.
+		own Active
 		// kafka is what the controllers serve while they are Apache Kafka's. kraftVoters are the addresses in their log.
 		kafka       peer.Versions
 		kraftVoters []string
@@ -97,24 +99,31 @@ func (d *Directory) voter(id int32) string {
 	return d.voters[id]
 }
 
-// addressOf returns where to reach a voter that has answered at an address. If that is another voter's, the two may have swapped
-// their IP addresses, and it leads to this one only until the name servers know.
-func (d *Directory) addressOf(id int32, answeredAt string) string {
-	own := d.voter(id)
-	if own == "" || own == answeredAt {
-		return answeredAt
+// noteOwnAddress records the address that the active controller has given as its own. It may be empty.
+func (d *Directory) noteOwnAddress(id int32, address string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.mu.own = Active{ID: id, Address: address}
+}
+
+// ownAddress returns the address that belongs to a controller alone, or "" if that is unknown. This node may be unable to reach it.
+func (d *Directory) ownAddress(id int32) string {
+	known := d.voter(id)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if known == "" && d.mu.own.ID == id {
+		return d.mu.own.Address
 	}
-	for other, address := range d.voters {
-		if other != id && address == answeredAt {
-			return own
-		}
+	return known
+}
+
+// readdress gives the active controller a better address. Requests that are under way at the old one go on.
+func (d *Directory) readdress(a Active, address string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.mu.active == a {
+		d.mu.active.Address, d.mu.named = address, true
 	}
-	for _, c := range d.members() {
-		if c.Member.Node() != id && c.Address(d.listener) == answeredAt {
-			return own
-		}
-	}
-	return answeredAt
 }
 
 // SetActive records the quorum's leader. It ignores an older epoch. An empty address stands for the known one.
@@ -142,7 +151,7 @@ func (d *Directory) setLocked(a Active, named bool) {
 	d.mu.tenure, d.mu.end = context.WithCancel(context.Background()) //nolint:fatcontext // each tenure is a new one
 }
 
-// Active returns the active controller, and a context that ends when the controller or its address changes.
+// Active returns the active controller, and a context that ends when that is replaced or forgotten.
 func (d *Directory) Active() (a Active, tenure context.Context) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -109,7 +109,10 @@ func (l *leaderLink) do(ctx context.Context, req kmsg.Request) (kmsg.Response, e
 // confirm records that the controller which has answered is the active one, which ends the search.
 func (l *leaderLink) confirm(id, epoch int32) {
 	l.asked.ID, l.asked.Epoch = id, epoch
-	l.directory.SetActive(l.asked)
+	// The Router may have found a better address while this connection was waiting for its answer.
+	if known, _ := l.directory.Active(); known.ID != id || known.Epoch != epoch || known.Address == "" {
+		l.directory.SetActive(l.asked)
+	}
 	for address, link := range l.links {
 		if address != l.asked.Address {
 			link.Close()

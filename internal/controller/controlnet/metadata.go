@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/protocol/private"
 )
@@ -22,6 +23,9 @@ type Metadata struct {
 	foreign refusals
 	// joined is set once a controller has served this node.
 	joined bool
+	// followed is the leader that a refusal has named in this search. redials counts the new connections since then; see follow.
+	followed Active
+	redials  int
 }
 
 // NewMetadata returns a source that connects with its first fetch. clusterID may return an empty id as long as this node
@@ -88,14 +92,35 @@ func (m *Metadata) outvoted() bool {
 
 // recordLeader records the leader: the controller that has answered, or the one that its refusal names.
 func (m *Metadata) recordLeader(resp *private.FetchMetadataResponse) {
+	leader := Active{ID: resp.LeaderID, Epoch: resp.LeaderEpoch}
+	if resp.LeaderHost != "" {
+		leader.Address = hostPort(resp.LeaderHost, resp.LeaderPort)
+	}
 	switch {
 	case resp.ErrorCode == 0:
-		m.joined = true
-		m.asked.Address = m.directory.addressOf(resp.LeaderID, m.asked.Address)
-		m.confirm(resp.LeaderID, resp.LeaderEpoch)
-	case resp.LeaderID >= 0 && resp.LeaderHost != "" && resp.LeaderID != m.asked.ID:
-		m.directory.SetActive(Active{ID: resp.LeaderID, Epoch: resp.LeaderEpoch, Address: hostPort(resp.LeaderHost, resp.LeaderPort)})
+		m.joined, m.followed = true, Active{}
+		m.directory.noteOwnAddress(leader.ID, leader.Address)
+		m.confirm(leader.ID, leader.Epoch)
+	case leader.ID >= 0 && leader.Address != "" && leader.ID != m.asked.ID:
+		m.follow(leader)
 	default:
 		m.directory.Invalidate(m.asked)
 	}
+}
+
+// maxRedials is how many new connections get to look for the leader behind one address. Of three controllers, they miss it in 4% of cases.
+const maxRedials = 8
+
+// follow turns to the leader that a refusal has named. If it is named a second time, its address has failed, as behind address
+// translation. The address of the refusal may be that of a load balancer, so new connections to it may reach the leader.
+func (m *Metadata) follow(leader Active) {
+	if leader == m.followed && m.redials < maxRedials {
+		m.redials++
+		m.link().Close()
+		m.directory.Invalidate(m.asked)
+		m.named = Active{ID: model.NoLeader, Address: m.asked.Address}
+		return
+	}
+	m.followed, m.redials = leader, 0
+	m.directory.SetActive(leader)
 }

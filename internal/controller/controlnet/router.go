@@ -87,6 +87,9 @@ func (r *Router) route(ctx context.Context, who sender, req kmsg.Request) (kmsg.
 		if err == nil || !retriable(err) {
 			return resp, err
 		}
+		if errors.Is(err, peer.ErrOtherController) {
+			r.tryOwnAddress(ctx, active)
+		}
 		if errors.Is(err, kerr.NotController) && r.o.Directory.KafkaAPIs() != nil {
 			pause = kafkaPause
 		}
@@ -94,6 +97,23 @@ func (r *Router) route(ctx context.Context, who sender, req kmsg.Request) (kmsg.
 			return nil, &unansweredError{ended: context.Cause(ctx), last: err, controller: active.ID}
 		}
 		pause = loop.Backoff(pause, firstPause, longestPause)
+	}
+}
+
+// ownAddressTimeout is short, because the address may not be reachable. A slow connection is still opened, and a later attempt gets it.
+const ownAddressTimeout = 100 * time.Millisecond
+
+// tryOwnAddress follows an attempt that has reached another controller, as happens if several share a name. The controller's own address
+// replaces that name if it works. Behind address translation it does not, and the next connection to the name may fare better.
+func (r *Router) tryOwnAddress(ctx context.Context, active Active) {
+	own := r.o.Directory.ownAddress(active.ID)
+	if own == "" || own == active.Address {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, ownAddressTimeout)
+	defer cancel()
+	if _, err := r.o.Own.DoAt(ctx, active.ID, own, &kmsg.ApiVersionsRequest{}); err == nil {
+		r.o.Directory.readdress(active, own)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"time"
 
@@ -87,7 +88,15 @@ func (l *Links) newDirectory() *controlnet.Directory {
 
 // ToControllers configures connections to controllers. As in Kafka, they use the first of controller.listener.names.
 func (l *Links) ToControllers() peer.Options {
-	return l.to(l.o.Config.Node.ControllerListeners[0])
+	o := l.to(l.o.Config.Node.ControllerListeners[0])
+	dial := o.Dial
+	o.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+		if slices.Contains(l.o.Config.Node.BootstrapServers, address) {
+			ctx = peer.ForSharedName(ctx)
+		}
+		return dial(ctx, network, address)
+	}
+	return o
 }
 
 // ToBrokers configures connections to other brokers.

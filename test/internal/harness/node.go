@@ -29,6 +29,8 @@ type Node struct {
 	Alive *life
 	// Store is the present life's client of the bucket.
 	Store *memstore.Store
+	// Unroutable has the addresses at which this node gets no answer, as behind address translation. Names may still lead there.
+	Unroutable []string
 }
 
 // life is cut off from the network when its node is killed, whatever its goroutines still do.
@@ -55,6 +57,10 @@ func (n *Node) Options(settings ...string) (node.Options, error) {
 		TierStore: n.connectToBucket(),
 		Listen:    func(network, a string) (net.Listener, error) { return n.Cluster.Net.Host(host).Listen(network, a) },
 		Dial: func(ctx context.Context, network, a string) (net.Conn, error) {
+			if slices.Contains(n.Unroutable, a) {
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}
 			a, err := n.Cluster.Names.resolve(ctx, a)
 			if err != nil {
 				return nil, err

@@ -117,7 +117,7 @@ func electTheReplicaWithTheRecords(s *harness.Story) {
 	s.Nodes[4].Store.SetAway(false)
 	s.ExpectCommand(1, harness.GiveUpMissing, "broker 4 has more of the records; make it the leader")
 	require.NoError(s, s.Nodes[4].Stop())
-	s.ExpectCommand(1, harness.GiveUpMissing, "broker 4 may have the records; start it")
+	s.ExpectCommand(1, harness.GiveUpMissing, "broker 4 may have the records, but has not answered")
 	require.NoError(s, s.Nodes[4].Start())
 	s.AwaitInSync()
 	s.AssignTo("4,3")

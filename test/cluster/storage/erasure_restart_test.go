@@ -12,9 +12,10 @@ import (
 
 // withWatchedTopics has so many topics with a deadline that each broker surveys some of them.
 func withWatchedTopics(t *testing.T, test func(c *harness.Cluster)) {
+	const configs = "--config cleanup.policy=compact --config max.compaction.lag.ms=86400000"
 	withMarkedValue(t, func(c *harness.Cluster) {
 		for i := range 20 {
-			c.ExpectCommand(0, fmt.Sprintf("topic create watched%d --config cleanup.policy=compact --config max.compaction.lag.ms=86400000", i))
+			c.ExpectCommand(0, fmt.Sprintf("topic create watched%d --replication-factor 3 %s", i, configs))
 		}
 		c.ExpectCommand(0, "compaction describe")
 		test(c)

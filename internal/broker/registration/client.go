@@ -74,17 +74,18 @@ type Client struct {
 func New(o Options) *Client {
 	c := &Client{o: o, heartbeatHint: loop.NewHint()}
 	c.epoch.Store(-1)
-	c.logEnds.asked = loop.NewHint()
+	c.logEnds.asked, c.producerIDs.wanted = loop.NewHint(), loop.NewHint()
 	c.proposals.hint, c.dirReporter.hint = loop.NewHint(), loop.NewHint()
 	c.proposals.mu.newest, c.dirReporter.mu.queued = map[Leader]*isr.Proposal{}, map[Replica]bool{}
 	return c
 }
 
-// Start sends ISR changes, directory assignments and log ends until ctx ends.
+// Start sends ISR changes, directory assignments, log ends and requests for producer ids until ctx ends.
 func (c *Client) Start(ctx context.Context) {
 	c.o.Loops.Go("ISR changes", func() { c.alterPartitionLoop(ctx) })
 	c.o.Loops.Go("directory assignments", func() { c.reportDirsLoop(ctx) })
 	c.o.Loops.Go("log ends", func() { c.answerLogEndsLoop(ctx) })
+	c.o.Loops.Go("producer ids", func() { c.producerIDsLoop(ctx) })
 }
 
 // Epoch returns the broker epoch of the current registration, or -1 before the first one.

@@ -3,6 +3,7 @@ package registration
 import (
 	"context"
 	"errors"
+	"io"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -194,7 +195,11 @@ func TestProducerIDsAreUniqueAndUseWholeBlocks(t *testing.T) {
 		c, ids := registered(t, slow(kmsg.AllocateProducerIDs)), make([]int64, 35)
 		var wg sync.WaitGroup
 		for i := range ids {
-			wg.Go(func() { ids[i], _ = c.NextProducerID(t.Context()) })
+			wg.Go(func() {
+				for err := io.EOF; err != nil; time.Sleep(100 * time.Millisecond) {
+					ids[i], err = c.NextProducerID(t.Context())
+				}
+			})
 		}
 		wg.Wait()
 		slices.Sort(ids)
@@ -206,14 +211,16 @@ func TestProducerIDsAreUniqueAndUseWholeBlocks(t *testing.T) {
 
 // An idempotent producer has no coordinator. COORDINATOR_NOT_AVAILABLE would make it look for one by a key that it does not have.
 func TestProducerIDErrorWithoutAController(t *testing.T) {
-	c := New(Options{Loops: &loop.Group{}, Controller: &fakeController{before: func(kmsg.Request) error { return errors.New("connection refused") }}})
-	_, err := c.NextProducerID(t.Context())
-	require.Equal(t, kerr.CoordinatorLoadInProgress.Code, protocol.CodeOf(err))
-	ended, cancel := context.WithCancel(t.Context())
-	cancel()
-	c.producerIDs.mu.fetching = make(chan struct{}) // another caller is fetching
-	_, err = c.NextProducerID(ended)
-	require.Equal(t, kerr.CoordinatorLoadInProgress.Code, protocol.CodeOf(err))
+	synctest.Test(t, func(t *testing.T) {
+		c := registered(t, &fakeController{before: func(req kmsg.Request) error {
+			if req.Key() == kmsg.AllocateProducerIDs.Int16() {
+				return errors.New("connection refused")
+			}
+			return nil
+		}})
+		_, err := c.NextProducerID(t.Context())
+		require.Equal(t, kerr.CoordinatorLoadInProgress.Code, protocol.CodeOf(err))
+	})
 }
 
 func TestManyProposalsAreSentInParts(t *testing.T) {

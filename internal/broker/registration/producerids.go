@@ -4,53 +4,82 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/base/loop"
 )
+
+// blockPatience is how long clients wait for a new block of ids, from the time at which it was asked for. Kafka lets none wait, so each
+// client knows to try again, and may pick a broker that has ids left. A working controller answers sooner, which saves them that.
+const blockPatience = 500 * time.Millisecond
 
 // producerIDs is the block of ids that the controller has allocated to this process (registration.G4).
 type producerIDs struct {
-	mu struct {
+	// wanted is woken when fetching has been set.
+	wanted loop.Hint
+	mu     struct {
 		sync.Mutex
 		next, end int64 // [next, end) is ours
-		fetching  chan struct{}
+		fetching  *blockFetch
 	}
 }
 
-// NextProducerID returns an unused producer id. It may have to wait for the controller, at most until ctx ends. It fails with
-// COORDINATOR_LOAD_IN_PROGRESS, which every client retries.
+// blockFetch is one request for a block. err is set before done is closed.
+type blockFetch struct {
+	began time.Time
+	done  chan struct{}
+	err   error
+}
+
+// take returns an id, or else the request for the next block.
+func (p *producerIDs) take() (int64, *blockFetch) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.mu.next < p.mu.end {
+		p.mu.next++
+		return p.mu.next - 1, nil
+	}
+	if p.mu.fetching == nil {
+		p.mu.fetching = &blockFetch{began: time.Now(), done: make(chan struct{})}
+		p.wanted.Wake()
+	}
+	return 0, p.mu.fetching
+}
+
+// NextProducerID returns an unused producer id. It may wait briefly for the controller. It fails with COORDINATOR_LOAD_IN_PROGRESS,
+// which every client retries.
 func (c *Client) NextProducerID(ctx context.Context) (int64, error) {
-	p := &c.producerIDs
 	for {
-		p.mu.Lock()
-		if p.mu.next < p.mu.end {
-			id := p.mu.next
-			p.mu.next++
-			p.mu.Unlock()
+		id, fetch := c.producerIDs.take()
+		if fetch == nil {
 			return id, nil
 		}
-		if wait := p.mu.fetching; wait != nil {
-			p.mu.Unlock()
-			if c.o.Loops.Await(ctx, wait) != nil {
-				return 0, fmt.Errorf("no producer id in time: %w", kerr.CoordinatorLoadInProgress)
-			}
-			continue // another caller has fetched a block, or failed to
+		if left := blockPatience - time.Since(fetch.began); left > 0 {
+			c.o.Loops.Sleep(ctx, left, fetch.done)
 		}
-		done := make(chan struct{})
-		p.mu.fetching = done
-		p.mu.Unlock()
+		if !loop.Closed(fetch.done) {
+			return 0, fmt.Errorf("the controller has not answered the request for producer ids yet: %w", kerr.CoordinatorLoadInProgress)
+		}
+		if fetch.err != nil {
+			return 0, fetch.err
+		}
+	}
+}
+
+// producerIDsLoop fetches the blocks, so that a request goes on when its clients have been sent away.
+func (c *Client) producerIDsLoop(ctx context.Context) {
+	p := &c.producerIDs
+	for c.o.Loops.Sleep(ctx, loop.Forever, p.wanted) {
 		start, n, err := c.producerIDBlock(ctx)
 		p.mu.Lock()
-		if err == nil {
-			p.mu.next, p.mu.end = start, start+n
-		}
-		p.mu.fetching = nil
+		fetch := p.mu.fetching
+		p.mu.next, p.mu.end, p.mu.fetching = start, start+n, nil
 		p.mu.Unlock()
-		close(done)
-		if err != nil {
-			return 0, err
-		}
+		fetch.err = err
+		close(fetch.done)
 	}
 }
 

@@ -318,15 +318,19 @@ keycloak: $(if $(KBROKER),,build) ## single sign-on and ACLs for groups with a r
 
 ##@ Benchmarks
 
-# A whole run of bench-kafka writes the performance page; RUN=T1 runs the cases whose name matches and only prints.
+# A whole run of bench-kafka writes test/bench/results.md; RUN=T1 runs the cases whose name matches and only prints.
 MEASURE := $(GO) run ./test/bench $(if $(RUN),-run '$(RUN)',$(if $(QUICK),-quick)) $(if $(CELLS),-cells '$(value CELLS)') $(if $(SHORT),-shown) $(if $(KBROKER),-kbroker '$(KBROKER)')
-PAGE_CASES := full speed|read side|^librdkafka|start and memory|synced|mixed|fixed costs|compaction(, plain|, zstd| of changes)
+PAGE_CASES := full speed|read side|^librdkafka|start and memory|synced|mixed|fixed costs|compaction(, plain|, zstd| of tables| of changes)
 
 bench: ## throughput, latency and footprint beside yardsticks measured in the same run: RUN='T1 |T2'
 	$(MEASURE)
 
 bench-kafka: ## full speed, mixed load, synced writes and compaction beside Apache Kafka; takes about two hours; SHORT=1 for only the page's rows; QUICK=1 for the mixed load's targets; RUN='T1 |T2' and CELLS choose cases, and PAGE=1 replaces their rows on the page
-	$(MEASURE) -beside kafka $(if $(RUN),$(if $(PAGE),-page docs/reference/performance.md),$(if $(QUICK),-run mixed,-run '$(PAGE_CASES)$(if $(SHORT),,|production)' -page docs/reference/performance.md))
+	$(MEASURE) -beside kafka $(if $(RUN),$(if $(PAGE),-page docs/reference/performance.md),$(if $(QUICK),-run mixed,-run '$(PAGE_CASES)$(if $(SHORT),,|production)' -page))
+
+.PHONY: bench-summary
+bench-summary: ## the figures of the README and the performance page, from one run beside Apache Kafka; takes about 35 minutes on an idle machine, and rewrites both
+	$(GO) run ./test/bench -beside kafka -summary -page
 
 .PHONY: scale
 scale: ## terabytes on one node, 30,000 partitions and 50 million keys; needs Linux, Java, Maven and 25 GB of disk: PERCENT=10 RUN=Terabytes KBROKER=binary

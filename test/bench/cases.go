@@ -51,7 +51,7 @@ type env struct {
 	keyedRate int
 	// prototypeFlags override the flags of each new process of the prototype.
 	prototypeFlags []string
-	// store puts rows on the performance page. It is nil without -page.
+	// store puts rows on the page of all results. It is nil without -page, and with -summary.
 	store func(rows) error
 }
 
@@ -59,6 +59,11 @@ type benchCase struct {
 	name string
 	run  func(*env) (rows, error)
 }
+
+const (
+	tablesCase = "T8 compaction of tables"
+	startCase  = "T11-T12 start and memory"
+)
 
 // cases compare kbroker with this package's own yardsticks.
 var cases = []benchCase{
@@ -71,13 +76,15 @@ var cases = []benchCase{
 	{"TLS produce and consume", encrypted},
 	{"T7 synced produce", syncedProduce},
 	compaction("plain", kgo.NoCompression()), compaction("zstd", kgo.ZstdCompression()),
+	{tablesCase, compactionOfTables},
 	{"T8 compaction of changes", compactionOfChanges},
 	{"T8 compaction, memory", compactionMemory},
 	{"T8 fixed costs of small logs", smallPasses},
 	{"T8 fixed costs of a new replica", newReplicaOfHistory},
+	{"sizes of tables", sizesOfTables},
 	{"T9 recovery", recovery},
 	{"T13 transactions", transactions},
-	{"T11-T12 start and memory", startEmpty},
+	{startCase, startEmpty},
 	{"T10-T11 many partitions", startFull},
 	{"T11 many topics", manyTopics},
 	{"T10 idle compacted partitions", idlePair},
@@ -120,8 +127,9 @@ var kafkaCases = []benchCase{
 	{"tails", tails},
 	{"T15 consumer groups", consumerGroups},
 	{"T15 death of a group member", memberDeath},
-	{"T11-T12 start and memory", startEmpty},
+	{startCase, startEmpty},
 	compaction("plain", kgo.NoCompression()), compaction("zstd", kgo.ZstdCompression()),
+	{tablesCase, compactionOfTables},
 	{"T8 compaction of changes", compactionOfChanges},
 	{"T8 compaction, memory", compactionMemory},
 	{"T8 fixed costs of small logs", smallPasses},

@@ -161,7 +161,9 @@ func (e *env) atFullSpeed(nodes int) (out rows, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("-cells: %w", err)
 	}
-	cells := slices.DeleteFunc(append(speedCells(), codecChange), func(c speedCell) bool { return c.nodes != nodes || !match.MatchString(c.name()) })
+	cells := slices.DeleteFunc(append(speedCells(), codecChange), func(c speedCell) bool {
+		return c.nodes != nodes || !match.MatchString(c.name()) || leftOut(c.name())
+	})
 	if len(cells) == 0 {
 		return nil, nil
 	}
@@ -210,7 +212,7 @@ func (t *speedTrial) run() (rows, error) {
 	}
 	name := t.cell.name()
 	kinds := t.env.brokers()
-	if t.cell.topicCodec == "" {
+	if t.cell.topicCodec == "" && !*onlySummary {
 		kinds = append([]kind{prototypes}, kinds...)
 	}
 	for _, k := range slices.Backward(kinds) { // Apache Kafka comes first, because its long warm-up also warms the client.

@@ -76,7 +76,7 @@ func readSide(e *env) (out rows, err error) {
 	err = e.withBothClusters(func(both map[kind]*cluster) error {
 		t.on = forMixes(both, client)
 		for _, c := range readCells {
-			if !match.MatchString(c.name) {
+			if !match.MatchString(c.name) || leftOut(c.name) {
 				continue
 			}
 			measured, err := t.run(c)

@@ -57,11 +57,12 @@ func TestEitherShareOfCPUMeetsTheTarget(t *testing.T) {
 }
 
 func TestCellsOfSeveralRunsAddUpOnThePage(t *testing.T) {
-	stored, path := filepath.Join(t.TempDir(), "results.json"), newPagePath(t)
+	root := newModule(t)
+	path := filepath.Join(root, resultsPage)
 	measure := func(name string, rate float64) string {
 		table := cellRows(name, roundOf(rate, 3), roundOf(50_000, 6), roundOf(100_000, 2))
-		require.NoError(t, updatePage(stored, path, origin{Kbroker: "kbroker 1.2.3 (commit abc)"}, table))
-		return readFile(t, resultsPageOf(path))
+		require.NoError(t, updateResults(root, origin{Kbroker: "kbroker 1.2.3 (commit abc)"}, table))
+		return readFile(t, path)
 	}
 	measure("three nodes, 1 KB, TLS"+stillWarming, 80_000)
 	page := measure("one node, 100 B, lz4", 95_000)

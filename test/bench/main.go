@@ -10,7 +10,8 @@
 //	make bench-cost OLD=./old-kbroker                        what produce and fetch cost beside another build
 //	go run ./test/bench -beside ./old-kbroker -run mixed     any other case beside it
 //	-cells 'groups|linger'                                   only these cells of the mixed load
-//	-page docs/reference/performance.md                      replaces the measured rows in that page and in results.json
+//	-page                                                    replaces the measured rows in results.json and results.md
+//	make bench-summary                                       the rows of the README and the performance page, which it writes
 //
 // It starts the processes that it measures, on ports of the kernel's choice and in a temporary directory, and ends them.
 //
@@ -68,7 +69,7 @@ func main() {
 		return nil
 	})
 	flag.StringVar(&o.profiles, "profiles", "", "directory for CPU and heap profiles of kbroker under each load; the figures are a little worse with them")
-	flag.StringVar(&o.page, "page", "", "the performance page in which to replace the measured rows, as in "+resultsFile+"; needs -beside kafka and three rounds")
+	flag.BoolVar(&o.page, "page", false, "store the measured rows and write the pages that show them; needs -beside kafka and three rounds")
 	flag.Parse()
 	o.isolated = *useLoopDevices && loopdisk.Isolate() == nil
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -77,10 +78,12 @@ func main() {
 }
 
 type options struct {
-	match, dir, binary, profiles, beside, page string
-	rounds                                     int
-	scale                                      float64
-	settings                                   []string
+	match, dir, binary, profiles, beside string
+	rounds                               int
+	scale                                float64
+	settings                             []string
+	// page is set if the results are stored.
+	page bool
 	// isolated is set if the process has its own mount namespace.
 	isolated bool
 }
@@ -103,6 +106,9 @@ func (o *options) command() string {
 	if *onlyShown {
 		c += " -shown"
 	}
+	if *onlySummary {
+		c += " -summary"
+	}
 	if !*useLoopDevices {
 		c += " -loop=false"
 	}
@@ -113,6 +119,18 @@ func (o *options) command() string {
 		c += fmt.Sprintf(" -override %q", s)
 	}
 	return c
+}
+
+func (o *options) check() error {
+	switch {
+	case !(o.scale > 0):
+		return fmt.Errorf("-scale: %g is not above 0", o.scale)
+	case o.page && (o.beside != "kafka" || *quick || o.scale != 1 || o.rounds < pageRounds):
+		return errors.New("-page needs -beside kafka and three rounds, without -quick and -scale")
+	case *onlySummary && o.beside != "kafka":
+		return errors.New("-summary needs -beside kafka")
+	}
+	return nil
 }
 
 // baseline returns the absolute path of the kbroker that -beside names.
@@ -176,11 +194,8 @@ func run(ctx context.Context, o options) (err error) {
 	if err != nil {
 		return fmt.Errorf("-run: %w", err)
 	}
-	if !(o.scale > 0) {
-		return fmt.Errorf("-scale: %g is not above 0", o.scale)
-	}
-	if o.page != "" && (o.beside != "kafka" || *quick || o.scale != 1 || o.rounds < pageRounds) {
-		return errors.New("-page needs -beside kafka and three rounds, without -quick and -scale")
+	if err := o.check(); err != nil {
+		return err
 	}
 	if err := useTempDir(o.dir); err != nil {
 		return err
@@ -204,11 +219,17 @@ func run(ctx context.Context, o options) (err error) {
 	}
 	shared.loopDevices = o.isolated && loopdisk.Available(w.Dir()) == nil
 	from := origin{Command: o.command(), Machine: machine(), Kafka: string(apacheKafka), LoopDevices: shared.loopDevices}
-	if o.page != "" {
+	if o.page {
 		if from.Kbroker, err = identify(ctx, shared.binary, o.binary == ""); err != nil {
 			return err
 		}
-		shared.store = func(table rows) error { return updatePage(resultsFile, o.page, from, table) }
+	}
+	if *onlySummary {
+		shared.beside = apacheKafka
+		return shared.runSummary(match, from, o.page)
+	}
+	if o.page {
+		shared.store = func(table rows) error { return updateResults(".", from, table) }
 	}
 	list := slices.Concat(syncedCases, countingCases, cases)
 	switch o.beside {
@@ -230,6 +251,15 @@ func run(ctx context.Context, o options) (err error) {
 		err = shared.store(table)
 	}
 	return errors.Join(table.print(os.Stdout), err)
+}
+
+// runSummary also stores the finished rows of a run that has failed or was interrupted, because they are still those of one run.
+func (e *env) runSummary(match *regexp.Regexp, from origin, store bool) error {
+	table, err := e.runAll(summaryCases(), match)
+	if store {
+		err = errors.Join(err, replaceSummary(".", from, table))
+	}
+	return errors.Join(table.print(os.Stdout), err, missingFromSummary(table))
 }
 
 // useTempDir moves the temporary files to dir, unless it is empty. The path must be absolute, because brokers run elsewhere.

@@ -10,13 +10,13 @@ import (
 
 //go:generate go test . -run PerformancePage -rewrite
 
-var onlyShown = flag.Bool("shown", false, "leave out the cells that are in no table of the performance page")
+var onlyShown = flag.Bool("shown", false, "leave out the cells that are in no table of results.md")
 
 // shown lists the rows of the mixed load on the page. The lists are fixed, so that a run cannot choose its best figures.
 var shown = []string{
-	"one node, tailing: CPU for each record",
+	baseLoadCPU,
 	"one node, tailing: write, p50",
-	"one node, tailing: write, p99",
+	baseLoadTail,
 	"one node, tailing: write to read, p99",
 	"one node, tailing and a backfill at full speed: backfill",
 	"one node, tailing and a backfill at full speed: write, p99",
@@ -54,7 +54,7 @@ func shownReads() (names []string) {
 }
 
 func allShown() []string {
-	names := slices.Concat(shown, shownReads(), shownLibrdkafka, shownCodecChange, shownCompaction, shownFixedCosts)
+	names := slices.Concat(shown, shownReads(), shownLibrdkafka, shownCodecChange, shownTables, shownCompaction, shownFixedCosts)
 	for _, c := range speedCells() {
 		names = append(names, c.rowNames()...)
 	}
@@ -64,9 +64,10 @@ func allShown() []string {
 	return names
 }
 
-// leftOut reports whether -shown excludes a cell.
+// leftOut reports whether -shown or -summary excludes a cell.
 func leftOut(cell string) bool {
-	return *onlyShown && !slices.ContainsFunc(allShown(), func(name string) bool { return strings.HasPrefix(name, cell+": ") })
+	ofCell := func(name string) bool { return strings.HasPrefix(name, cell+": ") }
+	return *onlyShown && !slices.ContainsFunc(allShown(), ofCell) || *onlySummary && !slices.ContainsFunc(summaryNames(), ofCell)
 }
 
 // readable turns the name of a row into the words of the page.
@@ -127,7 +128,7 @@ column survives a power failure**: its topics have flush.messages=1. Bytes and f
 
 const pageIntroduction = `# Benchmark results
 
-[Performance](../../docs/reference/performance.md) summarizes these results, and [Benchmarks](README.md) says how to run each case.
+[Performance](../../docs/reference/performance.md) has the main loads from a run of its own, and [Benchmarks](README.md) says how to run each case.
 `
 
 const readsIntroduction = `
@@ -158,7 +159,7 @@ The deleted key and the trickles change a log that was compacted before. The key
 records in 150 seconds, with a max.compaction.lag.ms of 20 seconds. The bytes are those of the broker's read and write calls.
 
 **The lead of an uncompressed pass does not hold for compressed topics,** where most of a pass goes into the codec. Neither broker joins the
-batches that compaction has thinned out. They compress worse, so on both a table with steady updates can grow to 1.3 to 1.7 times its first size.
+batches that compaction has thinned out. They compress worse, so on both a table with steady updates [grows](README.md#sizes-of-tables).
 
 `
 
@@ -186,7 +187,8 @@ func (all results) page() string {
 		workload, measure := r.describe()
 		fmt.Fprintf(&b, "- %s: %s is %s, compared with %s for Kafka.\n", workload, measure, r.ours(), r.theirs())
 	}
-	b.WriteString(all.syncedSection() + all.comparison(compactionIntroduction, shownCompaction) + all.comparison(fixedCostsIntroduction, shownFixedCosts))
+	b.WriteString(all.syncedSection() + all.comparison(compactionIntroduction, slices.Concat(shownTables, shownCompaction)))
+	b.WriteString(all.comparison(fixedCostsIntroduction, shownFixedCosts))
 	b.WriteString(method + "\nEach row compares both brokers in one run. `make bench-kafka` measures them again and rewrites this page. The rows come from:\n\n")
 	for i, o := range all.Runs {
 		if shownRuns[i] {

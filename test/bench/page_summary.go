@@ -6,27 +6,43 @@ import (
 	"strings"
 )
 
-// summaryCells are the loads of the table for writing. The list is fixed, and begins with the load in which kbroker does worst.
-var summaryCells = []speedCell{
-	{nodes: 1, size: 100, codec: "lz4"},
-	{nodes: 1, size: 1000, codec: "lz4"},
-	{nodes: 1, size: 1000, codec: uncompressed},
-	{nodes: clusterNodes, size: 1000, codec: "lz4"},
-}
-
 // The texts have ~ in place of backticks.
 const (
-	writingIntroduction = `# Performance
+	summaryIntroduction = `# Performance
 
-These tables compare the CPU time that kbroker and Apache Kafka need for the same work. Each figure is the median of three rounds.
+These tables compare what kbroker and Apache Kafka need for the same work. Each figure is the median of three rounds.
 "Better by" gives the lowest and the highest factor of the rounds; below 1, Kafka is better.
 
+Measured with %s.
+Brokers and clients share that machine, and its speed varies, so compare only within a row.
+`
+	tablesIntroduction = `
+## Compaction
+
+One node compacts a table that has got as many updates as it has keys, two thirds of them for a fifth of the keys. The CDC table has 200,000
+JSON rows of 500 bytes, which are updated in batches of 20. The changelog has 1.5 million records of 24 bytes, in uncompressed transactions of
+1,500. The time is that of the whole broker, for each gigabyte of keys and values in the log. With zstd, much of it goes into the codec.
+
+| Load | CPU time: kbroker | Kafka | Better by |
+|---|---|---|---|
+`
+	writingIntroduction = `
 ## Writing
 
 ~kafka-producer-perf-test~ sends full batches with ~acks=all~ as fast as it can. The gigabytes are counted before compression.
+On separate servers, the throughputs of three nodes would be closer.
 
 | Load | CPU time: kbroker | Kafka | Better by | Throughput: kbroker | Kafka |
 |---|---|---|---|---|---|
+`
+	smallWritesSummary = `
+## Small writes
+
+In the base load, 20 producers together send 1,000 records of 1 KB a second to 300 partitions, and one group reads them. In the synced load, ten
+producers send 20,000 records of 200 bytes a second, and only kbroker syncs each write (~flush.messages=1~).
+
+| Load | Measure | kbroker | Kafka | Better by |
+|---|---|---|---|---|
 `
 	readingIntroduction = `
 ## Reading
@@ -46,17 +62,14 @@ and include its write.
 | Load | CPU time: kbroker | Kafka | Better by |
 |---|---|---|---|
 `
-	summaryRemarks = `Brokers and clients share that machine, and its speed varies, so compare only within a row. On separate servers, the throughputs of
-three nodes would be closer.
-
-The lead is larger for [many small writes](` + resultsPage + `#many-small-writes), and for
-[deleting a few keys](` + resultsPage + `#compaction) from a compacted topic.
-[Benchmarks](../../test/bench/README.md) has the method, and links to all results.
+	summaryRemarks = `
+[Benchmarks](../../test/bench/README.md) has the method. [Other results](../../` + resultsPage + `) have more loads, such as
+[deleting a few keys](../../` + resultsPage + `#compaction) from a compacted topic, which takes far fewer writes than on Kafka.
 
 ## Where Kafka wins
 
 - On one node, with small compressed records or large uncompressed ones, the lead in CPU time can vanish, and Kafka can reach the higher rate.
-- Compacting a single [small log](` + resultsPage + `#small-logs) writes more bytes than on Kafka.
+- Compacting a single [small log](../../` + resultsPage + `#small-logs) writes more bytes than on Kafka.
 `
 	idleMemory = `
 ## Idle memory
@@ -69,29 +82,28 @@ reclaim. Kafka has %s and %s. [Planning](../deploy/planning.md) shows how memory
 // summaryPage returns docs/reference/performance.md.
 func (all results) summaryPage() string {
 	var b strings.Builder
-	var used []result
+	table := func(introduction string, names []string, line func(result) string) {
+		for i, r := range all.find(names...) {
+			if i == 0 {
+				b.WriteString(introduction)
+			}
+			b.WriteString(line(r) + "\n")
+		}
+	}
+	fmt.Fprintf(&b, summaryIntroduction, all.origins())
+	table(tablesIntroduction, shownTables, result.summaryLine)
 	b.WriteString(writingIntroduction)
 	for _, c := range summaryCells {
 		if found := all.find(c.name()+cpuMeasure, c.name()+rateMeasure); len(found) == 2 {
 			rate := found[1]
 			fmt.Fprintf(&b, "%s %s | %s |\n", found[0].summaryLine(), c.throughput(rate.Kbroker), c.throughput(rate.Kafka))
-			used = append(used, found...)
 		}
 	}
-	b.WriteString(readingIntroduction)
-	for _, r := range all.find(shownReads()...) {
-		b.WriteString(r.summaryLine() + "\n")
-		used = append(used, r)
-	}
-	for i, r := range all.find(shownLibrdkafka...) {
-		if i == 0 {
-			b.WriteString(librdkafkaSummary)
-		}
-		b.WriteString(r.summaryLine() + "\n")
-		used = append(used, r)
-	}
+	table(smallWritesSummary, smallWrites, result.lineWithMeasure)
+	table(readingIntroduction, summaryReads, result.summaryLine)
+	table(librdkafkaSummary, shownLibrdkafka, result.summaryLine)
+	b.WriteString(summaryRemarks)
 	memory := all.find(idleAnonymous, idleRSS)
-	fmt.Fprintf(&b, "\nMeasured with %s.\n%s", all.origins(append(used, memory...)), summaryRemarks)
 	if len(memory) == 2 {
 		fmt.Fprintf(&b, idleMemory, memory[0].ours(), memory[1].ours(), memory[0].theirs(), memory[1].theirs())
 	}
@@ -103,11 +115,17 @@ func (r result) summaryLine() string {
 	return fmt.Sprintf("| %s | %s | %s | %s |", load, r.ours(), r.theirs(), r.betterBy())
 }
 
-// origins names the software and the machine of some rows, each combination once.
-func (all results) origins(of []result) string {
+func (r result) lineWithMeasure() string {
+	load, measure := r.describe()
+	return fmt.Sprintf("| %s | %s | %s | %s | %s |", load, measure, r.ours(), r.theirs(), r.betterBy())
+}
+
+// origins names the software and the machine. The commits are only in the stored results.
+func (all results) origins() string {
 	var names []string
-	for _, r := range of {
-		names = append(names, all.Runs[r.Run].describe())
+	for _, run := range all.Runs {
+		run.Kbroker, _, _ = strings.Cut(run.Kbroker, " (commit ")
+		names = append(names, run.describe())
 	}
 	slices.Sort(names)
 	return strings.Join(slices.Compact(names), ";\n")
@@ -131,7 +149,7 @@ go run ./test/bench payloads 1000 > records.json
 %s
 ~~~
 
-~make bench-kafka RUN='full speed|read side|^librdkafka'~ starts both brokers itself, and also measures their CPU time.
+~make bench-summary~ starts both brokers itself, measures all rows of this page, and rewrites it.
 `
 
 func ownMachineSection() string {

@@ -2,18 +2,15 @@ package main
 
 import (
 	"flag"
-	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the performance page from results.json instead of comparing it")
+var rewrite = flag.Bool("rewrite", false, "write the pages from the stored results instead of comparing them")
 
 func readFile(t *testing.T, path string) string {
 	t.Helper()
@@ -22,40 +19,65 @@ func readFile(t *testing.T, path string) string {
 	return string(text)
 }
 
-// newPagePath returns a path for the performance page, beside which the results page can be written.
-func newPagePath(t *testing.T) string {
-	path := filepath.Join(t.TempDir(), "docs", "reference", "page.md")
-	require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
-	require.NoError(t, os.MkdirAll(filepath.Dir(resultsPageOf(path)), 0o755))
-	return path
+// newModule returns a folder with the places that a run writes to.
+func newModule(t *testing.T) (root string) {
+	root = t.TempDir()
+	for _, page := range []string{resultsPage, performancePage} {
+		require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(root, page)), 0o755))
+	}
+	require.NoError(t, os.WriteFile(filepath.Join(root, readmePage), []byte("Before.\n\n"+readmeHead+" a |\n| old | b |\n\nAfter.\n"), 0o644))
+	return root
 }
 
-func TestPerformancePageShowsTheStoredRun(t *testing.T) {
-	const path = "../../docs/reference/performance.md"
-	all, err := readResults("results.json")
+func TestPerformancePagesShowTheStoredRuns(t *testing.T) {
+	const root, advice = "../..", "run go generate ./test/bench"
+	all, err := readResults(filepath.Join(root, resultsFile))
 	require.NoError(t, err)
-	page := all.page()
+	summary, err := readResults(filepath.Join(root, summaryFile))
+	require.NoError(t, err)
 	if *rewrite {
-		require.NoError(t, all.writePages(path))
+		require.NoError(t, all.writeResultsPage(root))
+		require.NoError(t, summary.writeSummaryPages(root))
 	}
-	require.Equal(t, all.summaryPage(), readFile(t, path), "run go generate ./test/bench")
-	require.Equal(t, page, readFile(t, resultsPageOf(path)), "run go generate ./test/bench")
+	require.Equal(t, all.page(), readFile(t, filepath.Join(root, resultsPage)), advice)
+	require.Equal(t, summary.summaryPage(), readFile(t, filepath.Join(root, performancePage)), advice)
+	require.Equal(t, summary.readmeTable(), readmeTable.FindString(readFile(t, filepath.Join(root, readmePage))), advice)
+}
 
-	figures := regexp.MustCompile(`\| [\d.]+ (µs|ms|MB/s|MB|CPU-s/GB) \| [\d.]+ (µs|ms|MB/s|MB|CPU-s/GB) \|`).FindAllString(readFile(t, "../../README.md"), -1)
-	require.NotEmpty(t, figures)
-	for _, pair := range figures {
-		require.Contains(t, page, pair, "the README must quote the same run")
+func TestTheSummaryComesFromOneRun(t *testing.T) {
+	var table rows
+	for _, name := range summaryNames() {
+		table = append(table, row{id: mixedID, what: name, unit: "ms", rounds: series{[]float64{2, 2, 2}, []float64{4, 4, 4}}})
+		if name == syncedLatency {
+			table[len(table)-1].rounds.ours = []float64{5, 5, 5}
+		}
 	}
+	table.against(apacheKafka)
+	require.NoError(t, missingFromSummary(table))
+	root := newModule(t)
+	require.NoError(t, replaceSummary(root, origin{Kbroker: "kbroker 1.2.3 (commit abc)", Kafka: "Kafka 5", Machine: "a laptop"}, table))
+	require.Equal(t, `Before.
 
-	var ours, kafkas []float64
-	for _, row := range regexp.MustCompile(`\| One node, [^|]+\| ([\d.]+) CPU-s/GB \| ([\d.]+) CPU-s/GB`).FindAllStringSubmatch(readFile(t, path), -1) {
-		var our, kafka float64
-		_, err := fmt.Sscan(row[1]+" "+row[2], &our, &kafka)
-		require.NoError(t, err)
-		ours, kafkas = append(ours, our), append(kafkas, kafka)
-	}
-	ranges := fmt.Sprintf("| %v–%v CPU-s/GB | %v–%v CPU-s/GB |", slices.Min(ours), slices.Max(ours), slices.Min(kafkas), slices.Max(kafkas))
-	require.Contains(t, readFile(t, "../../README.md"), ranges, "the README must give the range of all loads on one node")
+| Measured on one node | kbroker | Kafka 5 |
+|---|--:|--:|
+| CPU time at full speed, with records of 100 B to 1 KB | 2–2 CPU-s/GB | 4–4 CPU-s/GB |
+| CPU time to compact a CDC table, with zstd; with lz4 | 2; 2 ms | 4; 4 ms |
+| CPU time to compact a changelog | 2 ms | 4 ms |
+| CPU time per record, at 1,000 records per second | 2 ms | 4 ms |
+| Produce latency (p99), at 1,000 records per second | 2 ms | 4 ms |
+| Produce latency (p50) at 20,000 records per second, when only kbroker syncs every write | 5 ms | 4 ms |
+
+After.
+`, readFile(t, filepath.Join(root, readmePage)))
+	page := readFile(t, filepath.Join(root, performancePage))
+	require.Contains(t, page, "Measured with kbroker 1.2.3 and Kafka 5, on a laptop.\n")
+	require.Contains(t, page, "| CDC table, zstd | 2 ms | 4 ms | 2× |\n")
+	require.Contains(t, page, "| Tailing consumers | 2 ms | 4 ms | 2× |\n\n## librdkafka\n")
+
+	require.ErrorContains(t, missingFromSummary(table[:1]), "Changelog")
+	require.NoError(t, replaceSummary(root, origin{Kbroker: "kbroker 1.2.4 (commit def)"}, table[:1]))
+	page = readFile(t, filepath.Join(root, performancePage)) + readFile(t, filepath.Join(root, summaryFile))
+	require.NotRegexp(t, `1\.2\.3|Changelog`, page, "a later run keeps no row of an earlier one")
 }
 
 func TestARunReplacesItsRowsAndThePageNamesTheirCommits(t *testing.T) {
@@ -69,14 +91,15 @@ func TestARunReplacesItsRowsAndThePageNamesTheirCommits(t *testing.T) {
 	table = append(table, row{id: sweepID, what: "gzip: CPU for each record", unit: "µs", rounds: series{[]float64{5, 5, 5}, []float64{4, 4, 4}}})
 	table.against(apacheKafka)
 	run := origin{Kbroker: "kbroker 1.2.3 (commit abc)", Kafka: string(apacheKafka), Machine: machine()}
-	stored, path := filepath.Join(t.TempDir(), "results.json"), newPagePath(t)
+	root := newModule(t)
+	stored, path := filepath.Join(root, resultsFile), filepath.Join(root, resultsPage)
 	tooFew := table[0]
 	tooFew.rounds = series{[]float64{1, 1}, []float64{4, 4}}
-	require.ErrorContains(t, updatePage(stored, path, run, rows{tooFew}), "no row has 3 rounds")
+	require.ErrorContains(t, updateResults(root, run, rows{tooFew}), "no row has 3 rounds")
 	require.NoFileExists(t, path)
 
-	require.NoError(t, updatePage(stored, path, run, table))
-	page := readFile(t, resultsPageOf(path))
+	require.NoError(t, updateResults(root, run, table))
+	page := readFile(t, path)
 	require.Contains(t, page, "| One node, base load | p99 produce latency | 1 ms | 4 ms | 2–4× |\n")
 	require.Contains(t, page, "|\n\nMeasured at commit abc.\n")
 	require.Contains(t, page, "| One node, 300 partitions | p50 produce latency | 1 ms | 1 ms | 4 ms |\n")
@@ -86,21 +109,19 @@ func TestARunReplacesItsRowsAndThePageNamesTheirCommits(t *testing.T) {
 	require.Contains(t, page, run.Kbroker)
 	require.Contains(t, page, machine())
 	require.Contains(t, readFile(t, stored), "gzip")
-	require.Contains(t, readFile(t, path), "| Tailing consumers | 1 ms | 4 ms | 2–4× |\n\n## librdkafka\n")
-	require.Contains(t, readFile(t, path), "| Consumers of 399 partitions | 1 ms | 4 ms | 2–4× |\n\nMeasured with "+run.describe()+".\n")
 
 	later := origin{Kbroker: "kbroker 1.2.4 (commit def)"}
 	worse := row{id: mixedID, what: remarkOnSaturation("one node, tailing", series{theirs: []float64{95}}) + ": write, p50", unit: "ms",
 		rounds: series{[]float64{8, 8, 8}, []float64{4, 4, 4}}}
-	require.NoError(t, updatePage(stored, path, later, rows{worse}.against(apacheKafka)))
-	page = readFile(t, resultsPageOf(path))
+	require.NoError(t, updateResults(root, later, rows{worse}.against(apacheKafka)))
+	page = readFile(t, path)
 	require.Contains(t, page, "| One node, base load (saturated: 95% of the cores) | p50 produce latency | 8 ms | 4 ms | 0.5× | def |\n"+
 		"| One node, base load | p99 produce latency | 1 ms | 4 ms | 2–4× | abc |\n")
 	require.Contains(t, page, run.Kbroker)
 	require.Contains(t, page, later.Kbroker)
 
-	require.NoError(t, updatePage(stored, path, later, table))
-	require.NotRegexp(t, "abc|saturated:", readFile(t, path)+readFile(t, resultsPageOf(path))+readFile(t, stored))
+	require.NoError(t, updateResults(root, later, table))
+	require.NotRegexp(t, "abc|saturated:", readFile(t, path)+readFile(t, stored))
 }
 
 func TestFiguresHaveTheDigitsThatTheRoundsSupport(t *testing.T) {

@@ -16,10 +16,9 @@ import (
 )
 
 const (
-	// resultsFile holds all rows of the runs that the performance page shows. The path is relative to the module.
+	// resultsFile holds all rows of the runs that resultsPage shows. The paths are relative to the module.
 	resultsFile = "test/bench/results.json"
-	// resultsPage has all tables. The path is relative to the performance page.
-	resultsPage = "../../test/bench/results.md"
+	resultsPage = "test/bench/results.md"
 	// pageRounds is the least number of rounds from which a page is written.
 	pageRounds = 3
 )
@@ -114,7 +113,8 @@ func (all results) find(names ...string) (found []result) {
 // results returns the rows that compare both brokers in enough rounds. The worst row of the sweep only repeats another one.
 func (rs rows) results() (measured []result) {
 	for _, r := range rs {
-		if r.yardstickName == string(apacheKafka) && len(r.rounds.theirs) >= pageRounds && !strings.HasPrefix(r.what, "the worst of") {
+		if r.yardstickName == string(apacheKafka) && min(len(r.rounds.ours), len(r.rounds.theirs)) >= pageRounds &&
+			!strings.HasPrefix(r.what, "the worst of") {
 			measured = append(measured, result{Case: r.id, What: r.what, Unit: r.unit, Kbroker: r.rounds.ours, Kafka: r.rounds.theirs, Bare: r.bare})
 		}
 	}
@@ -160,28 +160,32 @@ func readResults(path string) (all results, err error) {
 	return all, nil
 }
 
-// updatePage stores the rows of a run, and writes both pages from all stored rows.
-func updatePage(resultsPath, pagePath string, from origin, table rows) error {
+var errNoRows = fmt.Errorf("the page is unchanged, because no row has %d rounds beside Apache Kafka; check -run and -cells", pageRounds)
+
+// updateResults stores the rows of a run in the module at root, and writes the page from all stored rows.
+func updateResults(root string, from origin, table rows) error {
 	measured := table.results()
 	if len(measured) == 0 {
-		return fmt.Errorf("the page is unchanged, because no row has %d rounds beside Apache Kafka; check -run and -cells", pageRounds)
+		return errNoRows
 	}
-	all, err := readResults(resultsPath)
+	all, err := readResults(filepath.Join(root, resultsFile))
 	if err != nil {
 		return err
 	}
 	all = all.with(from, measured)
+	return errors.Join(all.store(filepath.Join(root, resultsFile)), all.writeResultsPage(root))
+}
+
+func (all results) store(path string) error {
 	text, err := json.MarshalIndent(all, "", "\t")
 	if err != nil {
 		return err
 	}
-	return errors.Join(os.WriteFile(resultsPath, append(text, '\n'), 0o644), all.writePages(pagePath))
+	return os.WriteFile(path, append(text, '\n'), 0o644)
 }
 
-func resultsPageOf(pagePath string) string { return filepath.Join(filepath.Dir(pagePath), resultsPage) }
-
-func (all results) writePages(pagePath string) error {
-	return errors.Join(os.WriteFile(pagePath, []byte(all.summaryPage()), 0o644), os.WriteFile(resultsPageOf(pagePath), []byte(all.page()), 0o644))
+func (all results) writeResultsPage(root string) error {
+	return os.WriteFile(filepath.Join(root, resultsPage), []byte(all.page()), 0o644)
 }
 
 // identify returns the version and the commit of a binary. For one that was just built, it asks git.
@@ -212,6 +216,6 @@ func checkedOut(ctx context.Context) (commit string, changed bool, err error) {
 	if err != nil {
 		return "", false, err
 	}
-	files, err := exec.CommandContext(ctx, "git", "status", "--porcelain", "--", ".", ":!*.md", ":!"+resultsFile).Output()
+	files, err := exec.CommandContext(ctx, "git", "status", "--porcelain", "--", ".", ":!*.md", ":!"+resultsFile, ":!"+summaryFile).Output()
 	return strings.TrimSpace(string(head)), len(files) > 0, err
 }

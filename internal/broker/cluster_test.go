@@ -208,7 +208,7 @@ func (n *clusterNode) start() {
 			b.Apply(d)
 		}
 	})
-	reg := registration.Info{ClusterID: testCluster, Incarnation: model.NewUUID(), Features: features(), Rack: n.rack,
+	reg := registration.Info{ClusterID: testCluster, Process: model.NewUUID(), Features: features(), Rack: n.rack,
 		Listeners: []config.Listener{{Name: "PLAINTEXT", Host: fmt.Sprint("b", n.id), Port: 9092, SecurityProtocol: config.Plaintext}}}
 	registered, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()

@@ -25,7 +25,7 @@ func (v *view) registerBroker(req *kmsg.BrokerRegistrationRequest) decision {
 		v.log.Warn("refused the registration of a broker", zap.Int32("broker", req.BrokerID), zap.Error(err))
 		return decision{response: resp}
 	}
-	if old != nil && old.Incarnation == next.Incarnation {
+	if old != nil && old.Process == next.Incarnation {
 		if sameRegistration(old, next) {
 			resp.BrokerEpoch = old.Epoch // the answer to the first attempt was lost
 			return decision{response: resp}
@@ -71,10 +71,10 @@ func (v *view) checkRegistration(req *kmsg.BrokerRegistrationRequest, old *metad
 		return refuse(kerr.InconsistentClusterID, "Expected cluster ID %s, but got cluster ID %s", id, req.ClusterID)
 	}
 	if req.BrokerID < 0 || next.Incarnation.IsZero() || len(next.Listeners) == 0 || req.IsMigratingZkBroker {
-		return refuse(kerr.InvalidRegistration, "id %d, incarnation %s, %d listeners, from ZooKeeper: %t",
+		return refuse(kerr.InvalidRegistration, "id %d, process %s, %d listeners, from ZooKeeper: %t",
 			req.BrokerID, next.Incarnation, len(next.Listeners), req.IsMigratingZkBroker)
 	}
-	if old != nil && old.Incarnation != next.Incarnation && v.sessions.valid(old.ID, old.Epoch, v.now) && !v.mustHaveEnded(old, next) {
+	if old != nil && old.Process != next.Incarnation && v.sessions.valid(old.ID, old.Epoch, v.now) && !v.mustHaveEnded(old, next) {
 		return refuse(kerr.DuplicateBrokerRegistration, "Another broker is registered with that broker id.")
 	}
 	if err := v.checkDirs(req, next); err != nil {
@@ -128,7 +128,7 @@ func (v *view) checkFeatures(next *metadata.RegisterBrokerRecord) error {
 // the epoch of the last clean shutdown. Without that epoch, unflushed records may be lost. A process that was unregistered while
 // it ran has lost nothing. It is known by its id, because the response with its last epoch may never have reached it.
 func (v *view) registrationRecords(req *kmsg.BrokerRegistrationRequest, old *metadata.Broker, next *metadata.RegisterBrokerRecord) ([]metadata.Record, error) {
-	if old != nil && old.Incarnation == next.Incarnation { // mutant: crashed-stays-in-isr
+	if old != nil && old.Process == next.Incarnation { // mutant: crashed-stays-in-isr
 		return []metadata.Record{next}, nil
 	}
 	clean := req.PreviousBrokerEpoch > 0 && req.PreviousBrokerEpoch == v.img.LastEpoch(next.ID) // mutant: crash-counts-as-clean

@@ -118,7 +118,7 @@ func TestUnregisteredProcessThatMissedItsEpochStaysEligible(t *testing.T) {
 	w.create("t", []int32{1, 2})
 	w.set("t", minISRKey, "2")
 	r := registration(1, 1)
-	r.IncarnationID, r.PreviousBrokerEpoch = w.broker(1).Incarnation, w.broker(1).Epoch
+	r.IncarnationID, r.PreviousBrokerEpoch = w.broker(1).Process, w.broker(1).Epoch
 	for range 2 {
 		require.Equal(t, answer{}, w.unregister(1))
 		require.Zero(t, ask[*kmsg.BrokerRegistrationResponse](w, r).ErrorCode)

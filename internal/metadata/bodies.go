@@ -6,7 +6,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
-// The bodies of the records, field by field in their order on disk. docs/internals/formats/metadata-records.md draws them.
+// The bodies of the records, field by field in their order on disk. internal/metadata/records.md draws them.
 
 func (r *ClusterRecord) code(c *coder) { c.str(&r.ClusterID) }
 

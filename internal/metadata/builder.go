@@ -232,7 +232,7 @@ func (b *Builder) registerBroker(r *RegisterBrokerRecord) error {
 	}
 	b.editBrokers(r.ID)
 	br := &Broker{
-		ID: r.ID, Epoch: r.Epoch, Incarnation: r.Incarnation, Rack: r.Rack, Listeners: r.Listeners, Features: r.Features,
+		ID: r.ID, Epoch: r.Epoch, Process: r.Incarnation, Rack: r.Rack, Listeners: r.Listeners, Features: r.Features,
 		LogDirs: r.LogDirs, Fenced: r.Fenced, InControlledShutdown: r.InControlledShutdown,
 	}
 	b.next.lastBrokerEpoch = max(b.next.lastBrokerEpoch, r.Epoch)
@@ -302,7 +302,7 @@ func (b *Builder) unregisterBroker(r *UnregisterBrokerRecord) error {
 		return err
 	}
 	b.editBrokers(r.ID)
-	departed := map[int32]departure{r.ID: {r.Epoch, b.next.brokers[i].Incarnation}}
+	departed := map[int32]departure{r.ID: {r.Epoch, b.next.brokers[i].Process}}
 	b.next.brokers = slices.Delete(b.next.brokers, i, i+1)
 	maps.Copy(departed, b.next.departed)
 	b.next.departed = departed // mutant: forget-last-epoch

@@ -5,7 +5,7 @@
 //	[]Record --Apply--> Image(n+1) + Delta          Image.Records --> the snapshot, again as records
 //	    ^                  |
 //	    |                  +--> brokers: what changed, old and new value of every topic touched
-//	 AppendBatch / DecodeBatch (bytes in the metadata log; drawn in docs/internals/formats/metadata-records.md)
+//	 AppendBatch / DecodeBatch (bytes in the metadata log; drawn in internal/metadata/records.md)
 //
 // An Image is immutable and shared by all readers. Applying a batch copies what it touches: one path of the topic trees,
 // the topic's list of partition pointers and the changed partitions; everything else is shared with the older image.

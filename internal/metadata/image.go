@@ -175,9 +175,9 @@ func (img *Image) LastEpoch(id int32) int64 {
 // LastIncarnation returns the id of the process that LastEpoch was given to. It is zero if that is not known.
 func (img *Image) LastIncarnation(id int32) model.UUID {
 	if b := img.Broker(id); b != nil {
-		return b.Incarnation
+		return b.Process
 	}
-	return img.departed[id].incarnation
+	return img.departed[id].process
 }
 
 // DepartedBrokers returns the ids of the brokers that were unregistered and have not returned, in order.
@@ -185,8 +185,8 @@ func (img *Image) DepartedBrokers() []int32 { return lists.SortedKeys(img.depart
 
 // departure is what remains of the registration of an unregistered broker.
 type departure struct {
-	epoch       int64
-	incarnation model.UUID
+	epoch   int64
+	process model.UUID
 }
 
 // BrokerCount returns the number of registered brokers.
@@ -280,12 +280,12 @@ func (img *Image) yieldCluster(yield func(Record) bool) bool {
 	}
 	registrations := slices.Clone(img.brokers)
 	for id, last := range img.departed {
-		registrations = append(registrations, &Broker{ID: id, Epoch: last.epoch, Incarnation: last.incarnation})
+		registrations = append(registrations, &Broker{ID: id, Epoch: last.epoch, Process: last.process})
 	}
 	lists.SortFunc(registrations, func(a, b *Broker) int { return cmp.Compare(a.Epoch, b.Epoch) })
 	for _, b := range registrations {
 		r := &RegisterBrokerRecord{
-			ID: b.ID, Epoch: b.Epoch, Incarnation: b.Incarnation, Rack: b.Rack, Listeners: b.Listeners, Features: b.Features,
+			ID: b.ID, Epoch: b.Epoch, Incarnation: b.Process, Rack: b.Rack, Listeners: b.Listeners, Features: b.Features,
 			LogDirs: b.LogDirs, Fenced: b.Fenced, InControlledShutdown: b.InControlledShutdown,
 		}
 		if !yield(r) || b.AwaySince != 0 && !yield(&BrokerAwayRecord{ID: b.ID, Epoch: b.Epoch, Since: b.AwaySince}) {

@@ -52,7 +52,7 @@ type FeatureRecord struct {
 type RegisterBrokerRecord struct {
 	ID                           int32
 	Epoch                        int64
-	Incarnation                  model.UUID
+	Incarnation                  model.UUID // Broker.Process, under the name that kafka-dump-log prints
 	Rack                         string
 	Listeners                    []Listener
 	Features                     []FeatureRange

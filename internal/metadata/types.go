@@ -165,8 +165,8 @@ type Broker struct {
 	ID int32
 	// Epoch is new at every registration, so that requests from an earlier process can be recognized.
 	Epoch int64
-	// Incarnation is the random id of the broker's process.
-	Incarnation model.UUID
+	// Process is the random id of the broker's process, which Kafka's messages call IncarnationId.
+	Process model.UUID
 	// Rack is empty when the broker has none.
 	Rack      string
 	Listeners []Listener

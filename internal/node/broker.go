@@ -130,7 +130,7 @@ func (n *Node) register(ctx context.Context) error {
 	joining, cancel := membership.WithJoinTimeout(ctx, n.o.Config, 0)
 	defer cancel()
 	err := client.Register(joining, registration.Info{
-		ClusterID: n.disks.ClusterID(), Incarnation: n.process, Listeners: n.sockets.Registered(), Rack: c.Rack,
+		ClusterID: n.disks.ClusterID(), Process: n.process, Listeners: n.sockets.Registered(), Rack: c.Rack,
 		Features: schemas.Features(n.takeover.SupportedFeatures(), n.schemaListener != nil),
 	})
 	if err != nil {

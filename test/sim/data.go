@@ -89,7 +89,7 @@ func (d *dataPlane) openDirs(n *node) error {
 // register joins the cluster and then sends heartbeats.
 func (l *life) register(ctx context.Context) error {
 	info := registration.Info{
-		ClusterID: clusterID, Incarnation: model.NewUUID(), Features: metadata.SupportedRanges(),
+		ClusterID: clusterID, Process: model.NewUUID(), Features: metadata.SupportedRanges(),
 		Listeners: []config.Listener{{Name: "PLAINTEXT", Host: fmt.Sprint("node", l.node.id), Port: 9092, SecurityProtocol: config.Plaintext}},
 	}
 	if l.node.address != "" {
@@ -98,7 +98,7 @@ func (l *life) register(ctx context.Context) error {
 			return err
 		}
 	}
-	l.node.sinceLoss = append(l.node.sinceLoss, info.Incarnation)
+	l.node.sinceLoss = append(l.node.sinceLoss, info.Process)
 	switch err := l.data.broker.Registration().RegisterAndUnfence(ctx, info); {
 	case errors.Is(err, registration.ErrStopping):
 		return nil

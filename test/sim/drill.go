@@ -229,7 +229,7 @@ func (d *drill) start(nodes ...*node) {
 	for _, n := range nodes {
 		d.await(fmt.Sprintf("broker %d serves", n.id), func() bool {
 			b := d.image.Broker(n.id)
-			return b != nil && b.Eligible() && slices.Contains(n.sinceLoss[max(0, len(n.sinceLoss)-1):], b.Incarnation) &&
+			return b != nil && b.Eligible() && slices.Contains(n.sinceLoss[max(0, len(n.sinceLoss)-1):], b.Process) &&
 				b.Epoch == n.life.data.broker.Epoch()
 		})
 	}

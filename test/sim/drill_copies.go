@@ -26,7 +26,7 @@ func (l *life) checkIdentity(ctx context.Context, info registration.Info) (admit
 		l.refused = true
 		return false, nil
 	}
-	err = disk.WriteIdentity(id.WithProcess(info.Incarnation, registered))
+	err = disk.WriteIdentity(id.WithProcess(info.Process, registered))
 	return err == nil, err
 }
 

@@ -32,7 +32,7 @@ type node struct {
 	wanted bool
 	// damaged is set from a power failure until the node has caught up, unless its topics are synced.
 	damaged bool
-	// sinceLoss holds the incarnation ids of the processes that have started since then.
+	// sinceLoss holds the ids of the processes that have started since then.
 	sinceLoss []model.UUID
 	// slow is the longest time that its disk takes.
 	slow     time.Duration
@@ -65,7 +65,7 @@ func newDisk(folder string) *memfs.FS {
 // hasUnreportedLoss reports whether the node has lost records and the controller cannot know yet.
 func (n *node) hasUnreportedLoss() bool {
 	b := n.w.image.Broker(n.id)
-	return n.damaged && (b == nil || !slices.Contains(n.sinceLoss, b.Incarnation))
+	return n.damaged && (b == nil || !slices.Contains(n.sinceLoss, b.Process))
 }
 
 // life is one process of a node. The clients share one more, which has no planes.

@@ -94,7 +94,7 @@ func (c *Client) Epoch() int64 { return c.epoch.Load() }
 // RegisteredIn reports whether an image holds the registration of this process, as opposed to an earlier process with the same node id.
 func (c *Client) RegisteredIn(img *metadata.Image) bool {
 	info, b := c.info.Load(), img.Broker(c.o.NodeID)
-	return info != nil && b != nil && b.Incarnation == info.Incarnation
+	return info != nil && b != nil && b.Process == info.Process
 }
 
 // requestTimeout bounds one background request. After a timeout it is unknown whether the controller applied it.

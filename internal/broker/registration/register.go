@@ -20,11 +20,11 @@ import (
 
 // Info is what a broker registers about itself.
 type Info struct {
-	ClusterID   string
-	Incarnation model.UUID // identifies this process
-	Listeners   []config.Listener
-	Rack        string
-	Features    []metadata.FeatureRange
+	ClusterID string
+	Process   model.UUID // identifies this process
+	Listeners []config.Listener
+	Rack      string
+	Features  []metadata.FeatureRange
 }
 
 const (
@@ -80,7 +80,7 @@ var ErrStopping = errors.New("the broker is shutting down")
 func (c *Client) register(ctx context.Context, info Info) (epoch int64, err error) {
 	req := kmsg.NewPtrBrokerRegistrationRequest()
 	req.Version = registrationVersion
-	req.BrokerID, req.ClusterID, req.IncarnationID = c.o.NodeID, info.ClusterID, info.Incarnation
+	req.BrokerID, req.ClusterID, req.IncarnationID = c.o.NodeID, info.ClusterID, info.Process
 	req.PreviousBrokerEpoch = c.previousEpoch()
 	if info.Rack != "" {
 		req.Rack = &info.Rack

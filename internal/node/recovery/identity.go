@@ -22,7 +22,7 @@ type Identity struct {
 	Broker     string   `json:"broker,omitempty"`
 	Controller string   `json:"controller,omitempty"`
 	Quorum     []string `json:"quorum,omitempty"`
-	// Processes are the incarnation ids with which the broker may be registered.
+	// Processes are the process ids with which the broker may be registered.
 	Processes []string `json:"processes,omitempty"`
 	// History is that of the metadata that the broker has followed.
 	History metadata.HistoryID `json:"history,omitempty"`
@@ -88,7 +88,7 @@ func (d *Disk) Superseded(id Identity, b *metadata.Broker) bool {
 			}
 		}
 	}
-	if !same || id.Moved || cleanEpoch == b.Epoch || slices.Contains(id.Processes, b.Incarnation.String()) {
+	if !same || id.Moved || cleanEpoch == b.Epoch || slices.Contains(id.Processes, b.Process.String()) {
 		return false
 	}
 	return len(id.Processes) > 0 || cleanEpoch > 0 // otherwise the directories do not say; mutant: accept-copy
@@ -97,8 +97,8 @@ func (d *Disk) Superseded(id Identity, b *metadata.Broker) bool {
 // WithProcess adds a process that is about to register. The registered one stays listed, in case that fails.
 func (id Identity) WithProcess(process model.UUID, registered *metadata.Broker) Identity {
 	id.Processes = slices.Clone(id.Processes[max(0, len(id.Processes)-1):]) // its request may still be on its way
-	if registered != nil && !slices.Contains(id.Processes, registered.Incarnation.String()) {
-		id.Processes = append(id.Processes, registered.Incarnation.String())
+	if registered != nil && !slices.Contains(id.Processes, registered.Process.String()) {
+		id.Processes = append(id.Processes, registered.Process.String())
 	}
 	id.Processes, id.Moved = append(id.Processes, process.String()), false
 	return id

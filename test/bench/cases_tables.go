@@ -58,7 +58,7 @@ func (e *env) passesOver(both map[kind]*cluster, topic string, load tableLoad) (
 	err = e.inTurn(e.brokers(), func(k kind) error {
 		s, err := e.updateAndCompact(tables[k])
 		spent.add(k, s.cpuPerGB())
-		fmt.Fprintf(os.Stderr, "%s, %s: %.2f CPU-s/GB in %.1fs\n", load.name, k, s.cpuPerGB(), s.wall.Seconds())
+		fmt.Fprintf(os.Stderr, "%s, %s: %.2f CPU-s/GB\n", load.name, k, s.cpuPerGB())
 		return err
 	})
 	return spent, err
@@ -73,16 +73,20 @@ func (e *env) updateAndCompact(t *keyedTable) (sample, error) {
 	if err != nil {
 		return sample{}, err
 	}
-	s, err := e.measure(t.cluster, func() (int64, error) {
-		return 2 * int64(t.load.keys) * int64(tableKeyBytes+t.load.valueBytes), t.compact(e.ctx, superseded)
-	})
+	before, err := t.leader.cpu()
+	if err != nil {
+		return sample{}, err
+	}
+	err = t.compact(e.ctx, superseded)
+	// The wait for a quiet broker takes seconds, which must not count, because an idle JVM uses more CPU time than an idle kbroker.
+	s := sample{cpu: t.busyUntil - before, bytes: 2 * int64(t.load.keys) * int64(tableKeyBytes+t.load.valueBytes)}
 	return s, errors.Join(err, t.configure(e.ctx, dirtyRatio, "1"))
 }
 
 const (
-	// plannedOverhead is what docs/deploy/planning.md adds to each key and value: a batch header, and the record's own fields.
-	plannedOverhead = 80
-	// plannedCopies is the factor from the compacted size to the disk, to which that page adds a segment.
+	// plannedOverhead is what docs/deploy/planning.md adds to each key and value: the record's own fields, a batch header and a codec's frame.
+	plannedOverhead = 100
+	// plannedCopies is the factor from the compacted size to the disk, to which that page adds two segments.
 	plannedCopies = 3
 	// updatesPerKey is enough for the first copy of a table to be gone.
 	updatesPerKey = 12
@@ -147,7 +151,7 @@ func (e *env) sizeOfTable(on cluster, topic string, load tableLoad) (rows, error
 	return rows{
 		compared("compacted", compacted, "first copy", int(first), 0),
 		compared("compacted", compacted, "planned", planned, 1),
-		compared("most on the disk", peak, "planned", plannedCopies*planned+minSegmentBytes, 1),
+		compared("most on the disk", peak, "planned", plannedCopies*planned+2*minSegmentBytes, 1),
 	}, errors.Join(err, sizeErr)
 }
 

@@ -30,6 +30,8 @@ type keyedLog struct {
 	value    []byte
 	// produced is the size of all batches that the broker has acknowledged.
 	produced atomic.Int64
+	// busyUntil is the broker's CPU time when awaitQuiet last saw it compact.
+	busyUntil time.Duration
 }
 
 // logLayout describes a log of distinct keys.
@@ -174,6 +176,9 @@ func (l *keyedLog) awaitQuiet(ctx context.Context) (now transferred, err error) 
 		}
 		if now.read-busy.read+now.written-busy.written >= quietBytes {
 			busy, since = now, time.Now()
+			if l.busyUntil, err = l.leader.cpu(); err != nil {
+				return now, err
+			}
 		}
 	}
 	return now, ctx.Err()

@@ -273,7 +273,7 @@ mirror: ## mirrors of Apache Kafka 4.4.0 and, with ZooKeeper, 3.9.1, 2.8.2 and 2
 	$(GO) test -v -count=1 -parallel 4 -timeout 60m $(if $(SHORT),-short) $(if $(RUN),-run '$(RUN)') ./test/mirror -mirror $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')
 
 .PHONY: pipelines
-pipelines: ## Flink, Spark, Spring and Debezium through kills, pauses and migrations; needs Java, Maven and PostgreSQL: RUN=Engines/failover KBROKER=binary
+pipelines: ## Flink, Spark, Spring and Debezium through kills, pauses, migrations and a broker's absence; needs Java, Maven and PostgreSQL: RUN=Engines/failover KBROKER=binary
 	$(GO) test -v -count=1 -timeout 60m $(if $(RUN),-run '$(RUN)') ./test/pipelines -pipelines $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')
 
 .PHONY: remedies

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kbroker/kbroker/test/bench/rawclient"
 	"github.com/kbroker/kbroker/test/bench/yardsticks"
 	"github.com/kbroker/kbroker/test/compat/kafka"
 )
@@ -353,7 +354,7 @@ const (
 )
 
 func produceLarge(e *env) (rows, error) {
-	b := batch(largeBatch, 1000)
+	b := rawclient.Batch(largeBatch, 1000)
 	e.writes = produceSize
 	load := func(c *cluster) (int64, error) {
 		return produceRaw(c.leader.addr, c.topic, b, produceSize/largeBatch, 8)
@@ -438,7 +439,7 @@ const (
 )
 
 func fetchLarge(e *env) (rows, error) {
-	b := batch(fetchPiece/8, 1000)
+	b := rawclient.Batch(fetchPiece/8, 1000)
 	e.writes = fetchLog
 	var looped series
 	fill := func(c *cluster) error {
@@ -509,7 +510,7 @@ func (c *cluster) produceInParallel(records []byte, count int) error {
 }
 
 func smallRequests(e *env) (rows, error) {
-	b := batch(smallBatch, 1000)
+	b := rawclient.Batch(smallBatch, 1000)
 	e.writes = smallBatch * smallConnections * smallPerConn
 	load := func(c *cluster) (int64, error) {
 		return int64(len(b)) * smallConnections * smallPerConn, c.produceInParallel(b, smallPerConn)

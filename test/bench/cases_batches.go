@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/kbroker/kbroker/test/bench/rawclient"
 )
 
 const (
@@ -116,7 +118,7 @@ type batchLoad struct {
 	on *mixCluster
 	// requests is the length of a turn.
 	requests   int
-	producer   *rawConn
+	producer   *rawclient.Conn
 	producerID int64
 	// sent counts the batches, which go to the partitions in rotation.
 	sent    int
@@ -187,14 +189,14 @@ func awaitRecords(ctx context.Context, consumer *kgo.Client, count int) error {
 }
 
 func (l *batchLoad) produce() error {
-	req := produceRequest(l.on.topic, 0, nil)
+	req := rawclient.ProduceRequest(l.on.topic, 0, nil)
 	partitions := make([]kmsg.ProduceRequestTopicPartition, l.perRequest)
 	for i := range partitions {
 		partitions[i].Partition, partitions[i].Records = int32(l.sent%batchPartitions), idempotentBatch(l.producerID, l.sent/batchPartitions)
 		l.sent++
 	}
 	req.Topics[0].Partitions = partitions
-	resp, err := l.producer.roundTrip(req)
+	resp, err := l.producer.RoundTrip(req)
 	if err != nil {
 		return err
 	}
@@ -207,13 +209,13 @@ func (l *batchLoad) produce() error {
 // idempotentBatch returns a batch of one record with the present time, in the producer's first epoch.
 func idempotentBatch(producerID int64, sequence int) []byte {
 	const crcAt, attributesAt, firstTimeAt, maxTimeAt, producerAt, epochAt, sequenceAt = 17, 21, 27, 35, 43, 51, 53
-	b, now := batchOf(1, batchValueBytes), uint64(time.Now().UnixMilli())
+	b, now := rawclient.BatchOf(1, batchValueBytes), uint64(time.Now().UnixMilli())
 	binary.BigEndian.PutUint64(b[firstTimeAt:], now)
 	binary.BigEndian.PutUint64(b[maxTimeAt:], now)
 	binary.BigEndian.PutUint64(b[producerAt:], uint64(producerID))
 	binary.BigEndian.PutUint16(b[epochAt:], 0)
 	binary.BigEndian.PutUint32(b[sequenceAt:], uint32(sequence))
-	binary.BigEndian.PutUint32(b[crcAt:], crc32.Checksum(b[attributesAt:], castagnoli))
+	binary.BigEndian.PutUint32(b[crcAt:], crc32.Checksum(b[attributesAt:], crc32.MakeTable(crc32.Castagnoli)))
 	return b
 }
 

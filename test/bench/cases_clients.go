@@ -7,6 +7,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+
+	"github.com/kbroker/kbroker/test/bench/rawclient"
 )
 
 // produceClients measures each client with small and large records, and with acks=1 and acks=all.
@@ -59,8 +61,8 @@ func (c *cluster) countBatches() (n int, err error) {
 	names, err := filepath.Glob(filepath.Join(c.leader.data, c.topic+"-0", "*.log*"))
 	for _, name := range names {
 		f, err := os.Open(name)
-		var head [batchOverhead]byte
-		for at := int64(0); err == nil; at += batchOverhead + int64(binary.BigEndian.Uint32(head[8:])) {
+		var head [rawclient.BatchOverhead]byte
+		for at := int64(0); err == nil; at += rawclient.BatchOverhead + int64(binary.BigEndian.Uint32(head[8:])) {
 			if _, err = f.ReadAt(head[:], at); err == nil {
 				n++
 			}

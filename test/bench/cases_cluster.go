@@ -3,12 +3,14 @@ package main
 import (
 	"fmt"
 	"time"
+
+	"github.com/kbroker/kbroker/test/bench/rawclient"
 )
 
 const (
 	clusterNodes     = 3
 	replicatedCount  = 600_000
-	replicatedRecord = 1000
+	replicatedRecord = rawclient.SteadyRecordBytes
 )
 
 // produceReplicated writes to a partition with three replicas, as fast as acks=all lets a client.
@@ -44,7 +46,7 @@ func acknowledgeReplicated(e *env) (rows, error) {
 func acknowledge(e *env) (rows, error) {
 	var steps []time.Duration
 	load := func(c *cluster) (n int64, err error) {
-		steps, err = produceSteadily(c.leader.addr, c.topic, steadyCount, time.Second/steadyRate)
+		steps, err = rawclient.ProduceSteadily(c.leader.addr, c.topic, steadyCount, time.Second/steadyRate)
 		return replicatedRecord * steadyCount, err
 	}
 	at := func(p float64) func(sample) float64 {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"errors"
 	"net"
 	"syscall"
@@ -10,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/kbroker/kbroker/test/bench/rawclient"
 )
 
 // manyConnections compares a broker that has many idle connections with one that has none.
@@ -45,29 +46,29 @@ func manyConnections(e *env) (rows, error) {
 func (c *cluster) connect(conns []net.Conn) error {
 	var g errgroup.Group
 	g.SetLimit(32)
-	records := batch(1000, 1000)
+	records := rawclient.Batch(1000, 1000)
 	for i := range conns {
 		g.Go(func() (err error) {
 			if conns[i], err = net.Dial("tcp", c.leader.addr); err != nil {
 				return err
 			}
-			return (&rawConn{Conn: conns[i], r: bufio.NewReader(conns[i])}).use(c.topic, records)
+			return useConnection(rawclient.Over(conns[i], 4096), c.topic, records)
 		})
 	}
 	return g.Wait()
 }
 
-// use sends a Metadata, a Produce, and a Fetch that has to wait.
-func (c *rawConn) use(topic string, records []byte) error {
-	if _, err := c.leaders(topic); err != nil {
+// useConnection sends a Metadata, a Produce, and a Fetch that has to wait.
+func useConnection(c *rawclient.Conn, topic string, records []byte) error {
+	if _, err := askLeaders(c, topic); err != nil {
 		return err
 	}
-	resp, err := c.roundTrip(produceRequest(topic, 0, records))
+	resp, err := c.RoundTrip(rawclient.ProduceRequest(topic, 0, records))
 	if err != nil {
 		return err
 	}
 	written := resp.(*kmsg.ProduceResponse).Topics[0].Partitions[0]
-	_, err = c.roundTrip(&kmsg.FetchRequest{Version: fetchVersion, ReplicaID: -1, MaxWaitMillis: 1, MinBytes: fetchPiece, MaxBytes: fetchPiece, SessionEpoch: -1,
+	_, err = c.RoundTrip(&kmsg.FetchRequest{Version: rawclient.FetchVersion, ReplicaID: -1, MaxWaitMillis: 1, MinBytes: fetchPiece, MaxBytes: fetchPiece, SessionEpoch: -1,
 		Topics: []kmsg.FetchRequestTopic{{Topic: topic, Partitions: []kmsg.FetchRequestTopicPartition{{FetchOffset: written.BaseOffset, CurrentLeaderEpoch: -1, PartitionMaxBytes: 1}}}}})
 	return errors.Join(kerr.ErrorForCode(written.ErrorCode), err)
 }
@@ -75,7 +76,7 @@ func (c *rawConn) use(topic string, records []byte) error {
 // compareCrowded loads both brokers in many short turns. It weighs them afterwards, when the collector's headroom is in use too.
 func (e *env) compareCrowded(crowded, calm *cluster, conns int, r *sizeReport) error {
 	const turns, requests = 10, 16_000
-	records, took := batch(100, 100), map[kind]time.Duration{}
+	records, took := rawclient.Batch(100, 100), map[kind]time.Duration{}
 	for _, c := range []*cluster{crowded, calm} { // the first touch of the headroom would be counted as a loss
 		if err := c.produceInParallel(records, max(requests, 10*conns)/smallConnections); err != nil {
 			return err

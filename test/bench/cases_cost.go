@@ -5,6 +5,7 @@ import (
 	"math"
 	"regexp"
 
+	"github.com/kbroker/kbroker/test/bench/rawclient"
 	"github.com/kbroker/kbroker/test/bench/yardsticks"
 )
 
@@ -90,7 +91,7 @@ func (e *env) costOfPair(loads []costLoad, spent []series) error {
 
 // cost returns the microseconds of CPU time for each batch in every turn.
 func (e *env) cost(both map[kind]*cluster, l costLoad) (series, error) {
-	records, count := batch(l.batchBytes, 1000), e.scaled(l.count)
+	records, count := rawclient.Batch(l.batchBytes, 1000), e.scaled(l.count)
 	if !l.fetch {
 		count = max(1, count/e.nodes)
 	}
@@ -98,7 +99,7 @@ func (e *env) cost(both map[kind]*cluster, l costLoad) (series, error) {
 		if l.fetch {
 			return fetchRaw(c.leader.addr, c.topic, int32(len(records)), int64(count*len(records)))
 		}
-		return produceRaw(c.leader.addr, c.topic, records, count, clientWindow)
+		return produceRaw(c.leader.addr, c.topic, records, count, rawclient.ClientWindow)
 	}
 	for _, c := range both {
 		if !l.fetch {

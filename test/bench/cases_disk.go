@@ -9,13 +9,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/test/bench/rawclient"
 	"github.com/kbroker/kbroker/test/bench/yardsticks"
 	"github.com/kbroker/kbroker/test/topicgen"
 )
 
 // produceTimed sends one batch at a time and returns how long each acknowledgement took.
 func produceTimed(addr, topic string, records []byte, count int) ([]time.Duration, error) {
-	c, err := dialRaw(addr)
+	c, err := rawclient.Dial(addr)
 	if err != nil {
 		return nil, err
 	}
@@ -23,7 +24,7 @@ func produceTimed(addr, topic string, records []byte, count int) ([]time.Duratio
 	steps := make([]time.Duration, 0, count)
 	for range count {
 		begin := time.Now()
-		resp, err := c.roundTrip(produceRequest(topic, 0, records))
+		resp, err := c.RoundTrip(rawclient.ProduceRequest(topic, 0, records))
 		if err != nil {
 			return nil, err
 		}
@@ -39,7 +40,7 @@ func produceTimed(addr, topic string, records []byte, count int) ([]time.Duratio
 // same batches.
 func syncedProduce(e *env) (rows, error) {
 	const count = 400
-	small, large := batch(smallBatch, 1000), batch(largeBatch, 1000)
+	small, large := rawclient.Batch(smallBatch, 1000), rawclient.Batch(largeBatch, 1000)
 	var bulk, parallel, p50 series
 	since := func(begin time.Time, bytes int) float64 { return float64(bytes) / 1e6 / time.Since(begin).Seconds() }
 	measure := func(k kind, writeLarge func() error, writeSmall func() ([]time.Duration, error)) error {
@@ -123,7 +124,7 @@ func recoveryOfBoth(e *env) (rows, error) {
 
 // startKilled fills a log, kills its broker and times the next start.
 func startKilled(ctx context.Context, c *cluster) (time.Duration, error) {
-	if _, err := produceRaw(c.leader.addr, c.topic, batch(largeBatch, 1000), produceSize/largeBatch, 8); err != nil {
+	if _, err := produceRaw(c.leader.addr, c.topic, rawclient.Batch(largeBatch, 1000), produceSize/largeBatch, 8); err != nil {
 		return 0, err
 	}
 	if err := c.leader.kill(); err != nil {

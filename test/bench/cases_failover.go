@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/test/bench/rawclient"
 	"github.com/kbroker/kbroker/test/internal/kit"
 )
 
@@ -91,7 +92,7 @@ func (e *env) takeNodesAway(c *cluster, f *failovers) error {
 
 // electPreferred runs a preferred leader election, because a restarted node leads nothing.
 func (c *cluster) electPreferred(ctx context.Context) error {
-	conn, err := dialRaw(c.nodes[0].addr)
+	conn, err := rawclient.Dial(c.nodes[0].addr)
 	if err != nil {
 		return err
 	}
@@ -104,7 +105,7 @@ func (c *cluster) electPreferred(ctx context.Context) error {
 		t.Partitions = append(t.Partitions, p)
 	}
 	req.Topics = append(req.Topics, t)
-	resp, err := conn.roundTrip(req)
+	resp, err := conn.RoundTrip(req)
 	if err != nil {
 		return err
 	}
@@ -116,7 +117,7 @@ func (c *cluster) electPreferred(ctx context.Context) error {
 
 // pick returns a node that is, or is not, the active controller.
 func (c *cluster) pick(controller bool) (*broker, error) {
-	conn, err := dialRaw(c.nodes[0].addr)
+	conn, err := rawclient.Dial(c.nodes[0].addr)
 	if err != nil {
 		return nil, err
 	}
@@ -126,7 +127,7 @@ func (c *cluster) pick(controller bool) (*broker, error) {
 	t.Topic = "__cluster_metadata"
 	t.Partitions = append(t.Partitions, kmsg.NewDescribeQuorumRequestTopicPartition())
 	req.Topics = append(req.Topics, t)
-	resp, err := conn.roundTrip(req)
+	resp, err := conn.RoundTrip(req)
 	if err != nil {
 		return nil, err
 	}
@@ -144,12 +145,12 @@ func (c *cluster) pick(controller bool) (*broker, error) {
 // killOne kills a node and returns the time until all its partitions accept writes again.
 func (c *cluster) killOne(victim *broker) (time.Duration, error) {
 	others := slices.DeleteFunc(slices.Clone(c.nodes), func(b *broker) bool { return b == victim })
-	conn, err := dialRaw(others[0].addr)
+	conn, err := rawclient.Dial(others[0].addr)
 	if err != nil {
 		return 0, err
 	}
 	defer conn.Close()
-	before, err := conn.leaders(c.topic)
+	before, err := askLeaders(conn, c.topic)
 	if err != nil {
 		return 0, err
 	}
@@ -159,7 +160,7 @@ func (c *cluster) killOne(victim *broker) (time.Duration, error) {
 		return 0, err
 	}
 	for time.Since(begin) < startLimit {
-		leaders, err := conn.leaders(c.topic)
+		leaders, err := askLeaders(conn, c.topic)
 		if err == nil && !slices.Contains(leaders, lost) && c.allWritten(before, leaders, lost) == nil {
 			return time.Since(begin), nil
 		}
@@ -170,9 +171,9 @@ func (c *cluster) killOne(victim *broker) (time.Duration, error) {
 
 // allWritten writes a record to the new leader of each partition that a node used to lead.
 func (c *cluster) allWritten(before, after []int32, lost int32) error {
-	records := batch(100, 100)
+	records := rawclient.Batch(100, 100)
 	for i, b := range c.nodes {
-		req := produceRequest(c.topic, 0, records)
+		req := rawclient.ProduceRequest(c.topic, 0, records)
 		req.Topics[0].Partitions = nil
 		for p := range after {
 			if before[p] == lost && after[p] == int32(i+1) {
@@ -184,11 +185,11 @@ func (c *cluster) allWritten(before, after []int32, lost int32) error {
 		if len(req.Topics[0].Partitions) == 0 {
 			continue
 		}
-		conn, err := dialRaw(b.addr)
+		conn, err := rawclient.Dial(b.addr)
 		if err != nil {
 			return err
 		}
-		resp, err := conn.roundTrip(req)
+		resp, err := conn.RoundTrip(req)
 		_ = conn.Close() // it has done its work
 		if err != nil {
 			return err

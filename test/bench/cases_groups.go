@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/kbroker/kbroker/test/bench/rawclient"
 )
 
 const (
@@ -27,8 +29,8 @@ type groupMember struct {
 }
 
 // heartbeat sends a heartbeat, and another one to acknowledge each new assignment.
-func (m *groupMember) heartbeat(conn *rawConn) error {
-	answer, err := conn.roundTrip(&m.request)
+func (m *groupMember) heartbeat(conn *rawclient.Conn) error {
+	answer, err := conn.RoundTrip(&m.request)
 	if err != nil {
 		return err
 	}
@@ -51,7 +53,7 @@ func (m *groupMember) heartbeat(conn *rawConn) error {
 
 // groupLoad is the members of equally sized groups that read one topic.
 type groupLoad struct {
-	conns    []*rawConn
+	conns    []*rawclient.Conn
 	members  []groupMember
 	interval time.Duration
 }
@@ -59,7 +61,7 @@ type groupLoad struct {
 // round has every member send a heartbeat, evenly spread over the interval.
 func (l *groupLoad) round() error { return l.spread((*groupMember).heartbeat) }
 
-func (l *groupLoad) spread(send func(*groupMember, *rawConn) error) error {
+func (l *groupLoad) spread(send func(*groupMember, *rawclient.Conn) error) error {
 	var senders errgroup.Group
 	begin := time.Now()
 	for first, conn := range l.conns {
@@ -103,7 +105,7 @@ func (e *env) withConnections(k kind, interval time.Duration, fn func(*cluster, 
 		}
 		l := &groupLoad{interval: interval}
 		for range groupConnections {
-			conn, err := dialRaw(c.leader.addr)
+			conn, err := rawclient.Dial(c.leader.addr)
 			if err != nil {
 				return err
 			}
@@ -120,8 +122,8 @@ func (e *env) socketCost(members int) (percent float64, err error) {
 	err = e.withConnections(prototypes, heartbeatInterval, func(c *cluster, l *groupLoad) error {
 		l.members = make([]groupMember, members)
 		s, err := e.measure(c, func() (int64, error) {
-			return 0, l.spread(func(_ *groupMember, conn *rawConn) error {
-				_, err := conn.roundTrip(&kmsg.ApiVersionsRequest{})
+			return 0, l.spread(func(_ *groupMember, conn *rawclient.Conn) error {
+				_, err := conn.RoundTrip(&kmsg.ApiVersionsRequest{})
 				return err
 			})
 		})
@@ -137,7 +139,7 @@ func (e *env) withGroups(k kind, shape groupShape, interval time.Duration, fn fu
 		if err := c.createTopic(e.ctx, nil, int32(shape.partitions)); err != nil {
 			return err
 		}
-		if _, err := l.conns[0].roundTrip(&kmsg.FindCoordinatorRequest{CoordinatorKey: "g"}); err != nil { // It creates the offsets topic.
+		if _, err := l.conns[0].RoundTrip(&kmsg.FindCoordinatorRequest{CoordinatorKey: "g"}); err != nil { // It creates the offsets topic.
 			return err
 		}
 		for i := range shape.groups * shape.members {

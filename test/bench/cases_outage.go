@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/test/bench/rawclient"
 )
 
 // failure is a way to lose a node, with the longest wait that it may cause.
@@ -115,12 +117,12 @@ func (c *cluster) placeTopic(name string, leader *broker, replicas int, configs 
 	for key, value := range configs {
 		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
 	}
-	conn, err := dialRaw(leader.addr)
+	conn, err := rawclient.Dial(leader.addr)
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close()
-	resp, err := conn.roundTrip(&kmsg.CreateTopicsRequest{Version: 5, TimeoutMillis: 60_000, Topics: []kmsg.CreateTopicsRequestTopic{t}})
+	resp, err := conn.RoundTrip(&kmsg.CreateTopicsRequest{Version: 5, TimeoutMillis: 60_000, Topics: []kmsg.CreateTopicsRequestTopic{t}})
 	if err == nil {
 		err = kerr.ErrorForCode(resp.(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode)
 	}
@@ -133,13 +135,13 @@ func (c *cluster) placeTopic(name string, leader *broker, replicas int, configs 
 
 // awaitISR returns once the leader of partition 0 knows of exactly that many replicas in sync.
 func (c *cluster) awaitISR(size int) error {
-	conn, err := dialRaw(c.leader.addr)
+	conn, err := rawclient.Dial(c.leader.addr)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
 	for begin := time.Now(); time.Since(begin) < startLimit; time.Sleep(retryPause) {
-		resp, err := conn.describe(c.topic)
+		resp, err := askMetadata(conn, c.topic)
 		if err != nil {
 			return err
 		}
@@ -160,7 +162,7 @@ const (
 type retryingWriter struct {
 	on        *cluster
 	informant *broker // answers Metadata
-	conn      *rawConn
+	conn      *rawclient.Conn
 	longest   time.Duration
 }
 
@@ -195,12 +197,12 @@ func (w *retryingWriter) attempt() error {
 		if err != nil {
 			return err
 		}
-		if w.conn, err = dialRaw(w.on.nodes[leaders[0]-1].addr); err != nil {
+		if w.conn, err = rawclient.Dial(w.on.nodes[leaders[0]-1].addr); err != nil {
 			return err
 		}
 	}
 	w.conn.SetDeadline(time.Now().Add(attemptTimeout))
-	resp, err := w.conn.roundTrip(produceRequest(w.on.topic, 0, batch(replicatedRecord, replicatedRecord)))
+	resp, err := w.conn.RoundTrip(rawclient.ProduceRequest(w.on.topic, 0, rawclient.Batch(replicatedRecord, replicatedRecord)))
 	if err != nil {
 		return err
 	}

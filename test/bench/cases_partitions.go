@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/test/bench/rawclient"
 	"github.com/kbroker/kbroker/test/topicgen"
 )
 
@@ -39,14 +40,14 @@ func densePartitions(e *env) (rows, error) {
 }
 
 func (t *denseTrial) fill(names []string) error {
-	conn, err := dialRaw(t.leader.addr)
+	conn, err := rawclient.Dial(t.leader.addr)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
 	s, err := t.e.measure(t.cluster, func() (int64, error) {
 		for some := range slices.Chunk(names, partitionsPerRequest/partitionsPerTopic) {
-			resp, err := conn.roundTrip(createRequest(partitionsPerTopic, some...))
+			resp, err := conn.RoundTrip(createRequest(partitionsPerTopic, some...))
 			if err != nil {
 				return 0, err
 			}
@@ -88,7 +89,7 @@ func (t *denseTrial) write(seed *broker, topics []string, partitions int32) erro
 
 // awaitFullISR asks for one topic at a time, because polling all of them would be a load of its own.
 func (t *denseTrial) awaitFullISR(at *broker, topics []string) error {
-	conn, err := dialRaw(at.addr)
+	conn, err := rawclient.Dial(at.addr)
 	if err != nil {
 		return err
 	}
@@ -96,7 +97,7 @@ func (t *denseTrial) awaitFullISR(at *broker, topics []string) error {
 	lags := func(p kmsg.MetadataResponseTopicPartition) bool { return len(p.ISR) < len(t.nodes) }
 	return await(t.e.ctx, "all replicas are in sync", func() bool {
 		for ; len(topics) > 0; topics = topics[1:] {
-			resp, err := conn.describe(topics[0])
+			resp, err := askMetadata(conn, topics[0])
 			if err != nil || resp.Topics[0].ErrorCode != 0 || slices.ContainsFunc(resp.Topics[0].Partitions, lags) {
 				return false
 			}
@@ -134,13 +135,13 @@ func (t *denseTrial) weigh(what string) error {
 
 // listAll times the request with which some clients begin.
 func (t *denseTrial) listAll() error {
-	conn, err := dialRaw(t.leader.addr)
+	conn, err := rawclient.Dial(t.leader.addr)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
 	begin := time.Now()
-	resp, err := conn.roundTrip(&kmsg.MetadataRequest{Version: 12})
+	resp, err := conn.RoundTrip(&kmsg.MetadataRequest{Version: 12})
 	if err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/kbroker/kbroker/test/bench/kcat"
 	"github.com/kbroker/kbroker/test/bench/prices"
+	"github.com/kbroker/kbroker/test/bench/rawclient"
 	"github.com/kbroker/kbroker/test/bench/yardsticks"
 )
 
@@ -266,7 +267,7 @@ func prepareRequests(ctx context.Context, on *mixCluster, l plannedLoad) (func()
 	for p, id := range leaders {
 		led[id-1] = append(led[id-1], int32(p))
 	}
-	var conns []*rawConn
+	var conns []*rawclient.Conn
 	for writer := range planningWriters {
 		c, err := l.routeTo(on, writer%len(led)).dial()
 		if err != nil {
@@ -288,24 +289,24 @@ func withEachWriter(write func(writer int) error) error {
 	return writers.Wait()
 }
 
-// sendRequests sends one writer's share of the requests to some partitions in turn, with clientWindow of them in flight.
-func (l plannedLoad) sendRequests(c *rawConn, partitions []int32, writer int) error {
-	req := produceRequest(planningTopic, 0, batchOf(l.recordsOfPart(), 1000))
+// sendRequests sends one writer's share of the requests to some partitions in turn, with rawclient.ClientWindow of them in flight.
+func (l plannedLoad) sendRequests(c *rawclient.Conn, partitions []int32, writer int) error {
+	req := rawclient.ProduceRequest(planningTopic, 0, rawclient.BatchOf(l.recordsOfPart(), 1000))
 	batches := slices.Repeat(req.Topics[0].Partitions, l.parts)
 	req.Topics[0].Partitions = batches
 	count := l.count / planningWriters
 	for sent, answered := 0, 0; answered < count; {
 		var err error
-		if sent < count && sent-answered < clientWindow {
+		if sent < count && sent-answered < rawclient.ClientWindow {
 			for i := range batches {
 				batches[i].Partition = partitions[((writer+sent)*l.parts+i)%len(partitions)]
 			}
-			_, err = c.Write(c.frame(req))
+			_, err = c.Write(c.Frame(req))
 			sent++
 		} else {
 			var answer []byte
-			answer, err = c.answer()
-			err = cmp.Or(err, acknowledged(answer))
+			answer, err = c.Answer()
+			err = cmp.Or(err, rawclient.Acknowledged(answer))
 			answered++
 		}
 		if err != nil {

@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/kbroker/kbroker/test/bench/rawclient"
 )
 
 var (
@@ -131,7 +133,7 @@ func (e *env) startAndMeasureFullRate(c *cluster, host *sharedHost) (rate float6
 	for before := -1.0; rate > 1.1*before; {
 		host.awaitCalm()
 		begin := time.Now()
-		if _, err := produceRaw(t.leader.addr, t.topic, batch(replicatedRecord, replicatedRecord), count, clientWindow); err != nil {
+		if _, err := produceRaw(t.leader.addr, t.topic, rawclient.Batch(replicatedRecord, replicatedRecord), count, rawclient.ClientWindow); err != nil {
 			return 0, err
 		}
 		before, rate = rate, max(rate, float64(count)/time.Since(begin).Seconds())
@@ -212,7 +214,7 @@ func (e *env) disturb(c *cluster, d disturbance, every time.Duration, host *shar
 		ended <- err
 		over.Store(true)
 	}()
-	latencies, err := produceWhile(t.leader.addr, t.topic, every, func(i int) bool { return i <= steadyWarm || !over.Load() })
+	latencies, err := rawclient.ProduceWhile(t.leader.addr, t.topic, every, func(i int) bool { return i <= steadyWarm || !over.Load() })
 	if err = errors.Join(err, <-ended); err != nil {
 		return s, err
 	}

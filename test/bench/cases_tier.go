@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kbroker/kbroker/test/bench/rawclient"
 	"github.com/kbroker/kbroker/test/bench/yardsticks"
 	"github.com/kbroker/kbroker/test/compat/kafka"
 )
@@ -101,7 +102,7 @@ func (e *env) uploadedTopic(c *cluster, batches int, delay string, list listOffs
 	if err := c.awaitWritable(); err != nil {
 		return 0, err
 	}
-	if _, err := produceRaw(c.leader.addr, c.topic, batch(largeBatch, 1000), batches, clientWindow); err != nil {
+	if _, err := produceRaw(c.leader.addr, c.topic, rawclient.Batch(largeBatch, 1000), batches, rawclient.ClientWindow); err != nil {
 		return 0, err
 	}
 	err = c.withAdmin(func(a *kadm.Client) error {
@@ -118,9 +119,9 @@ func (e *env) uploadedTopic(c *cluster, batches int, delay string, list listOffs
 	return end, err
 }
 
-// readRange reads the offsets from from up to to with a consumer's default limits. A rate of 0 is as fast as it can.
-func (c *rawConn) readRange(topic string, from, to int64, bytesPerSecond float64) (bytes int64, err error) {
-	req := fetchRequest(topic, consumerFetch)
+// readRangeOver reads the offsets from from up to to with a consumer's default limits. A rate of 0 is as fast as it can.
+func readRangeOver(c *rawclient.Conn, topic string, from, to int64, bytesPerSecond float64) (bytes int64, err error) {
+	req := rawclient.FetchRequest(topic, consumerFetch)
 	at := &req.Topics[0].Partitions[0].FetchOffset
 	*at = from
 	for begin := time.Now(); *at < to; {
@@ -130,20 +131,20 @@ func (c *rawConn) readRange(topic string, from, to int64, bytesPerSecond float64
 		if bytesPerSecond > 0 {
 			time.Sleep(time.Duration(float64(bytes)/bytesPerSecond*1e9) - time.Since(begin))
 		}
-		if _, err := c.Write(c.frame(req)); err != nil {
+		if _, err := c.Write(c.Frame(req)); err != nil {
 			return bytes, err
 		}
-		f, err := c.skipFetch()
+		f, err := c.SkipFetch()
 		if err != nil {
 			return bytes, err
 		}
-		*at, bytes = max(*at, f.next), bytes+int64(f.bytes)
+		*at, bytes = max(*at, f.Next), bytes+int64(f.Bytes)
 	}
 	return bytes, nil
 }
 
 func (c *cluster) readRange(topic string, from, to int64, bytesPerSecond float64) error {
-	_, err := route{addr: c.leader.addr}.raw(func(conn *rawConn) (int64, error) { return conn.readRange(topic, from, to, bytesPerSecond) })
+	_, err := route{addr: c.leader.addr}.raw(func(conn *rawclient.Conn) (int64, error) { return readRangeOver(conn, topic, from, to, bytesPerSecond) })
 	return err
 }
 
@@ -235,7 +236,7 @@ func produceBesideColdReaders(e *env) (rows, error) {
 			return err
 		}
 		produce := func(into *series, k kind) error {
-			took, err := produceSteadily(c.leader.addr, hot, records, time.Millisecond)
+			took, err := rawclient.ProduceSteadily(c.leader.addr, hot, records, time.Millisecond)
 			if err == nil {
 				into.add(k, percentile(took, 0.99).Seconds()*1000)
 			}
@@ -354,12 +355,12 @@ func (c *cluster) fillFirstNode(ctx context.Context, partitions int32, batches i
 
 // allInSync reports whether every node is in sync for every partition of the topic.
 func (c *cluster) allInSync() (bool, error) {
-	conn, err := dialRaw(c.leader.addr)
+	conn, err := rawclient.Dial(c.leader.addr)
 	if err != nil {
 		return false, err
 	}
 	defer conn.Close()
-	resp, err := conn.describe(c.topic)
+	resp, err := askMetadata(conn, c.topic)
 	if err != nil {
 		return false, err
 	}

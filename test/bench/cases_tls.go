@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/kbroker/kbroker/internal/security/auth/pki"
+	"github.com/kbroker/kbroker/test/bench/rawclient"
 )
 
 const (
@@ -33,7 +34,7 @@ type tlsLoad struct {
 func (e *env) tlsLoads() []*tlsLoad {
 	count := e.scaled(tlsRecords)
 	total := int64(count) * tlsRecord
-	b := batch(largeBatch, tlsRecord)
+	b := rawclient.Batch(largeBatch, tlsRecord)
 	return []*tlsLoad{
 		{what: "produce, kgo", run: func(c *cluster, r route) (int64, error) {
 			return produceWithKgo(e.ctx, c, tlsRecord, count, r.kgo()...)
@@ -43,10 +44,10 @@ func (e *env) tlsLoads() []*tlsLoad {
 			return total, err
 		}},
 		{what: "produce, raw client", run: func(c *cluster, r route) (int64, error) {
-			return r.raw(func(conn *rawConn) (int64, error) { return conn.produce(c.topic, b, int(total/largeBatch), 8) })
+			return r.raw(func(conn *rawclient.Conn) (int64, error) { return conn.Produce(c.topic, b, int(total/largeBatch), 8) })
 		}},
 		{what: "consume, raw client", reads: true, run: func(c *cluster, r route) (int64, error) {
-			return r.raw(func(conn *rawConn) (int64, error) { return conn.fetch(c.topic, fetchPiece, total) })
+			return r.raw(func(conn *rawclient.Conn) (int64, error) { return conn.Fetch(c.topic, fetchPiece, total) })
 		}},
 	}
 }

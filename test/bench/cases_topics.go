@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/test/bench/rawclient"
 	"github.com/kbroker/kbroker/test/topicgen"
 )
 
@@ -64,7 +65,7 @@ func (e *env) createAndFind(b *broker, names []string) (took time.Duration, err 
 
 // findTopics looks up each topic by its name.
 func findTopics(addr string, names []string) error {
-	c, err := dialRaw(addr)
+	c, err := rawclient.Dial(addr)
 	if err != nil {
 		return err
 	}
@@ -73,7 +74,7 @@ func findTopics(addr string, names []string) error {
 	for _, name := range names {
 		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 	}
-	resp, err := c.roundTrip(req)
+	resp, err := c.RoundTrip(req)
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/test/bench/prototype"
+	"github.com/kbroker/kbroker/test/bench/rawclient"
 	"github.com/kbroker/kbroker/test/compat/kafka"
 	"github.com/kbroker/kbroker/test/internal/delayproxy"
 	"github.com/kbroker/kbroker/test/internal/kit"
@@ -143,12 +144,12 @@ func (c *cluster) awaitWritable() error {
 
 // leaders asks a broker for the leaders of a topic's partitions.
 func (b *broker) leaders(topic string) ([]int32, error) {
-	conn, err := dialRaw(b.addr)
+	conn, err := rawclient.Dial(b.addr)
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close()
-	return conn.leaders(topic)
+	return askLeaders(conn, topic)
 }
 
 // newBrokers prepares the nodes of a cluster of kbroker or Apache Kafka, ids from 1, from the same server.properties.

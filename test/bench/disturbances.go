@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kbroker/kbroker/test/bench/rawclient"
 	"github.com/kbroker/kbroker/test/bench/yardsticks"
 )
 
@@ -61,7 +62,7 @@ func (t *trial) wait() error {
 
 // fill writes to a topic as fast as it can.
 func (t *trial) fill(on *cluster, megabytes int) error {
-	_, err := produceRaw(on.leader.addr, on.topic, batch(largeBatch, 1000), t.scaled(megabytes), clientWindow)
+	_, err := produceRaw(on.leader.addr, on.topic, rawclient.Batch(largeBatch, 1000), t.scaled(megabytes), rawclient.ClientWindow)
 	return err
 }
 
@@ -206,7 +207,7 @@ func (t *trial) slowDisk() (func() error, error) {
 		return nil, err
 	}
 	write := func(on *cluster, count int) error {
-		_, err := produceRaw(on.leader.addr, on.topic, batch(replicatedRecord, replicatedRecord), count, 1)
+		_, err := produceRaw(on.leader.addr, on.topic, rawclient.Batch(replicatedRecord, replicatedRecord), count, 1)
 		return err
 	}
 	const onset = 5

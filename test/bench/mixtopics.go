@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kbroker/kbroker/test/bench/rawclient"
 )
 
 const (
@@ -115,7 +117,7 @@ func (e *env) ensureBacklog(c *mixCluster, m mix) error {
 	if err := on.awaitWritable(); err != nil {
 		return err
 	}
-	_, err = produceRaw(on.leader.addr, on.topic, batch(backlogBatch, backlogRecord), size/backlogBatch, clientWindow)
+	_, err = produceRaw(on.leader.addr, on.topic, rawclient.Batch(backlogBatch, backlogRecord), size/backlogBatch, rawclient.ClientWindow)
 	syscall.Sync() // the disk would otherwise be busy with the backlog during the measurement
 	return err
 }

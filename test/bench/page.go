@@ -67,7 +67,7 @@ func allShown() []string {
 // leftOut reports whether -shown or -summary excludes a cell.
 func leftOut(cell string) bool {
 	ofCell := func(name string) bool { return strings.HasPrefix(name, cell+": ") }
-	return *onlyShown && !slices.ContainsFunc(allShown(), ofCell) || *onlySummary && !slices.ContainsFunc(summaryNames(), ofCell)
+	return (*onlyShown && !slices.ContainsFunc(allShown(), ofCell)) || (*onlySummary && !slices.ContainsFunc(summaryNames(), ofCell))
 }
 
 // readable turns the name of a row into the words of the page.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/test/bench/rawclient"
 	"github.com/kbroker/kbroker/test/bench/yardsticks"
 	"github.com/kbroker/kbroker/test/compat/kafka"
 	"github.com/kbroker/kbroker/test/internal/delayproxy"
@@ -137,7 +138,7 @@ var errNotServing = errors.New("not serving yet")
 
 // serves performs the checks that start waits for.
 func serves(addr, topic string, deadline time.Time) error {
-	c, err := dialRaw(addr)
+	c, err := rawclient.Dial(addr)
 	if err != nil {
 		return fmt.Errorf("%w: %w", errNotServing, err)
 	}
@@ -147,33 +148,33 @@ func serves(addr, topic string, deadline time.Time) error {
 	}
 	versions := kmsg.NewPtrApiVersionsRequest()
 	versions.Version, versions.ClientSoftwareName, versions.ClientSoftwareVersion = 3, "bench", "1"
-	if _, err := c.roundTrip(versions); err != nil {
+	if _, err := c.RoundTrip(versions); err != nil {
 		return fmt.Errorf("%w: ApiVersions: %w", errNotServing, err)
 	}
 	if topic == "" {
 		return nil
 	}
-	_, err = c.leaders(topic)
+	_, err = askLeaders(c, topic)
 	return err
 }
 
-// leaders returns the leaders of a topic's partitions, or errNotServing if one has none.
-func (c *rawConn) leaders(topic string) ([]int32, error) {
-	resp, err := c.describe(topic)
+// askLeaders returns the leaders of a topic's partitions, or errNotServing if one has none.
+func askLeaders(c *rawclient.Conn, topic string) ([]int32, error) {
+	resp, err := askMetadata(c, topic)
 	if err != nil {
 		return nil, fmt.Errorf("%w: Metadata: %w", errNotServing, err)
 	}
 	return leadersOf(resp, topic)
 }
 
-// describe asks for the metadata of a topic.
-func (c *rawConn) describe(topic string) (*kmsg.MetadataResponse, error) {
+// askMetadata asks for the metadata of a topic.
+func askMetadata(c *rawclient.Conn, topic string) (*kmsg.MetadataResponse, error) {
 	req := kmsg.NewPtrMetadataRequest()
 	req.Version = 9
 	t := kmsg.NewMetadataRequestTopic()
 	t.Topic = &topic
 	req.Topics = append(req.Topics, t)
-	resp, err := c.roundTrip(req)
+	resp, err := c.RoundTrip(req)
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kbroker/kbroker/test/bench/rawclient"
 )
 
 // standing keeps the clusters of both brokers up across cases, because Apache Kafka takes seconds to start and longer to warm
@@ -90,10 +92,10 @@ func warmUp(ctx context.Context, c *cluster) error {
 	if _, err := produceWithKgo(ctx, c, 1000, large); err != nil {
 		return err
 	}
-	if _, err := produceRaw(c.leader.addr, c.topic, batch(smallBatch, 1000), requests, 4); err != nil {
+	if _, err := produceRaw(c.leader.addr, c.topic, rawclient.Batch(smallBatch, 1000), requests, 4); err != nil {
 		return err
 	}
-	if _, err := produceSteadily(c.leader.addr, c.topic, steadyCount/2, time.Second/steadyRate); err != nil {
+	if _, err := rawclient.ProduceSteadily(c.leader.addr, c.topic, steadyCount/2, time.Second/steadyRate); err != nil {
 		return err
 	}
 	_, err := fetchRaw(c.leader.addr, c.topic, fetchPiece, fetchTotal)

@@ -1,4 +1,6 @@
-package main
+// Package rawclient sends prepared requests and skips most of their answers, so that a benchmark shows the cost of the broker and not
+// that of a client.
+package rawclient
 
 import (
 	"bufio"
@@ -14,33 +16,42 @@ import (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// rawConn is a client with minimal overhead, so that the measurement shows the broker's cost.
-type rawConn struct {
+// Conn is a client with minimal overhead, so that the measurement shows the broker's cost.
+type Conn struct {
 	net.Conn
 	r    *bufio.Reader
 	corr int32
 }
 
-func dialRaw(addr string) (*rawConn, error) {
+// BulkBuffer is the size of a read buffer for large responses.
+const BulkBuffer = 256 << 10
+
+// Dial connects in plaintext.
+func Dial(addr string) (*Conn, error) {
 	c, err := net.Dial("tcp", addr)
 	if err != nil {
 		return nil, err
 	}
-	return &rawConn{Conn: c, r: bufio.NewReaderSize(c, 256<<10)}, nil
+	return Over(c, BulkBuffer), nil
 }
 
-// frame encodes a request with its header.
-func (c *rawConn) frame(req kmsg.Request) []byte {
+// Over uses a connection that is established, for example with TLS.
+func Over(c net.Conn, bufferBytes int) *Conn {
+	return &Conn{Conn: c, r: bufio.NewReaderSize(c, bufferBytes)}
+}
+
+// Frame encodes a request with its header.
+func (c *Conn) Frame(req kmsg.Request) []byte {
 	c.corr++
 	return kmsg.NewRequestFormatter(kmsg.FormatterClientID("bench")).AppendRequest(nil, req, c.corr)
 }
 
-// roundTrip sends a request and decodes its answer.
-func (c *rawConn) roundTrip(req kmsg.Request) (kmsg.Response, error) {
-	if _, err := c.Write(c.frame(req)); err != nil {
+// RoundTrip sends a request and decodes its answer.
+func (c *Conn) RoundTrip(req kmsg.Request) (kmsg.Response, error) {
+	if _, err := c.Write(c.Frame(req)); err != nil {
 		return nil, err
 	}
-	b, err := c.answer()
+	b, err := c.Answer()
 	if err != nil {
 		return nil, err
 	}
@@ -53,7 +64,8 @@ func (c *rawConn) roundTrip(req kmsg.Request) (kmsg.Response, error) {
 	return resp, resp.ReadFrom(b)
 }
 
-func (c *rawConn) answer() ([]byte, error) {
+// Answer reads the next response, without its size.
+func (c *Conn) Answer() ([]byte, error) {
 	var size [4]byte
 	if _, err := io.ReadFull(c.r, size[:]); err != nil {
 		return nil, err
@@ -64,7 +76,7 @@ func (c *rawConn) answer() ([]byte, error) {
 }
 
 // skipAnswer reads an answer's size and throws the rest away.
-func (c *rawConn) skipAnswer() (int, error) {
+func (c *Conn) skipAnswer() (int, error) {
 	var size [4]byte
 	if _, err := io.ReadFull(c.r, size[:]); err != nil {
 		return 0, err
@@ -74,13 +86,13 @@ func (c *rawConn) skipAnswer() (int, error) {
 	return n, err
 }
 
-// batch builds a valid uncompressed record batch of about size bytes with records of valueSize bytes.
-func batch(size, valueSize int) []byte {
+// Batch builds a valid uncompressed record batch of about size bytes with records of valueSize bytes.
+func Batch(size, valueSize int) []byte {
 	return buildBatch(valueSize, func(bytes, _ int) bool { return bytes < size })
 }
 
-// batchOf is batch for a number of records.
-func batchOf(count, valueSize int) []byte {
+// BatchOf is Batch for a number of records.
+func BatchOf(count, valueSize int) []byte {
 	return buildBatch(valueSize, func(_, records int) bool { return records < count })
 }
 
@@ -120,7 +132,8 @@ func buildBatch(valueSize int, more func(bytes, records int) bool) []byte {
 // produceVersion is what the raw client speaks: flexible, with topic names.
 const produceVersion = 9
 
-func produceRequest(topic string, partition int32, records []byte) *kmsg.ProduceRequest {
+// ProduceRequest writes one batch with acks=all.
+func ProduceRequest(topic string, partition int32, records []byte) *kmsg.ProduceRequest {
 	req := kmsg.NewPtrProduceRequest()
 	req.Version, req.Acks, req.TimeoutMillis = produceVersion, -1, 30_000
 	t := kmsg.NewProduceRequestTopic()
@@ -132,20 +145,16 @@ func produceRequest(topic string, partition int32, records []byte) *kmsg.Produce
 	return req
 }
 
-// produceRaw sends count batches with at most window of them unanswered and returns the record bytes sent.
-func produceRaw(addr, topic string, records []byte, count, window int) (int64, error) {
-	return route{addr: addr}.raw(func(c *rawConn) (int64, error) { return c.produce(topic, records, count, window) })
-}
-
-func (c *rawConn) produce(topic string, records []byte, count, window int) (int64, error) {
-	resp, err := c.roundTrip(produceRequest(topic, 0, records))
+// Produce sends count batches with at most window of them unanswered, and returns the record bytes sent.
+func (c *Conn) Produce(topic string, records []byte, count, window int) (int64, error) {
+	resp, err := c.RoundTrip(ProduceRequest(topic, 0, records))
 	if err != nil {
 		return 0, err
 	}
 	if code := resp.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorCode; code != 0 {
 		return 0, fmt.Errorf("produce refused with error code %d", code)
 	}
-	frame := c.frame(produceRequest(topic, 0, records))
+	frame := c.Frame(ProduceRequest(topic, 0, records))
 	slots := make(chan struct{}, window)
 	failed := make(chan error, 1)
 	go func() {
@@ -171,14 +180,10 @@ func (c *rawConn) produce(topic string, records []byte, count, window int) (int6
 	return int64(count) * int64(len(records)), <-failed
 }
 
-// fetchRaw reads a partition from the start until it has seen at least total bytes, starting over at its end.
-func fetchRaw(addr, topic string, maxBytes int32, total int64) (int64, error) {
-	return route{addr: addr}.raw(func(c *rawConn) (int64, error) { return c.fetch(topic, maxBytes, total) })
-}
-
-func fetchRequest(topic string, maxBytes int32) *kmsg.FetchRequest {
+// FetchRequest asks for partition 0 from its start, without a session.
+func FetchRequest(topic string, maxBytes int32) *kmsg.FetchRequest {
 	req := kmsg.NewPtrFetchRequest()
-	req.Version, req.ReplicaID, req.MaxWaitMillis, req.MinBytes, req.MaxBytes = fetchVersion, -1, 100, 1, maxBytes
+	req.Version, req.ReplicaID, req.MaxWaitMillis, req.MinBytes, req.MaxBytes = FetchVersion, -1, 100, 1, maxBytes
 	req.SessionEpoch = -1
 	t := kmsg.NewFetchRequestTopic()
 	t.Topic = topic
@@ -189,42 +194,43 @@ func fetchRequest(topic string, maxBytes int32) *kmsg.FetchRequest {
 	return req
 }
 
-func (c *rawConn) fetch(topic string, maxBytes int32, total int64) (int64, error) {
-	req := fetchRequest(topic, maxBytes)
+// Fetch reads a partition from the start until it has seen at least total bytes, starting over at its end.
+func (c *Conn) Fetch(topic string, maxBytes int32, total int64) (int64, error) {
+	req := FetchRequest(topic, maxBytes)
 	var sum int64
 	for sum < total {
-		if _, err := c.Write(c.frame(req)); err != nil {
+		if _, err := c.Write(c.Frame(req)); err != nil {
 			return sum, err
 		}
-		f, err := c.skipFetch()
+		f, err := c.SkipFetch()
 		if err != nil {
 			return sum, err
 		}
 		at := &req.Topics[0].Partitions[0].FetchOffset
-		if f.bytes == 0 && *at == 0 {
+		if f.Bytes == 0 && *at == 0 {
 			return sum, errors.New("there is nothing to fetch")
 		}
-		sum += int64(f.bytes)
-		if *at = max(*at, f.next); *at >= f.highWatermark {
+		sum += int64(f.Bytes)
+		if *at = max(*at, f.Next); *at >= f.highWatermark {
 			*at = 0
 		}
 	}
 	return sum, nil
 }
 
-// fetchVersion is the one whose answers skipFetch reads: the last with plain lengths.
-const fetchVersion = 11
+// FetchVersion is the one whose answers SkipFetch reads: the last with plain lengths.
+const FetchVersion = 11
 
-// fetched is what skipFetch keeps of an answer.
-type fetched struct {
-	bytes int // of records, an unfinished batch at the end included
-	// next is the offset after the last complete batch, or 0.
-	next, highWatermark int64
+// Fetched is what SkipFetch keeps of an answer.
+type Fetched struct {
+	Bytes int // of records, an unfinished batch at the end included
+	// Next is the offset after the last complete batch, or 0.
+	Next, highWatermark int64
 }
 
-// skipFetch reads a response for one partition and parses only its header and the batch headers. The last batch may be
+// SkipFetch reads a response for one partition and parses only its header and the batch headers. The last batch may be
 // truncated, even in its header.
-func (c *rawConn) skipFetch() (f fetched, err error) {
+func (c *Conn) SkipFetch() (f Fetched, err error) {
 	var size [4]byte
 	if _, err := io.ReadFull(c.r, size[:]); err != nil {
 		return f, err
@@ -260,18 +266,19 @@ func (c *rawConn) skipFetch() (f fetched, err error) {
 	case records != left:
 		return f, fmt.Errorf("a fetch answer holds %d bytes of records and has %d left for them", records, left)
 	}
-	f.bytes = records
-	f.next, err = c.skipBatches(records)
+	f.Bytes = records
+	f.Next, err = c.skipBatches(records)
 	return f, err
 }
 
 const (
-	batchHeader   = 61
-	batchOverhead = 12
+	batchHeader = 61
+	// BatchOverhead is the size of the offset and the length that begin a batch.
+	BatchOverhead = 12
 )
 
 // skipBatches reads n bytes of batches and returns the offset after the last complete one.
-func (c *rawConn) skipBatches(n int) (next int64, err error) {
+func (c *Conn) skipBatches(n int) (next int64, err error) {
 	for n > 0 {
 		if n < batchHeader {
 			_, err := c.r.Discard(n)
@@ -282,7 +289,7 @@ func (c *rawConn) skipBatches(n int) (next int64, err error) {
 			return next, err
 		}
 		n -= len(h)
-		body := int(binary.BigEndian.Uint32(h[8:])) + batchOverhead - batchHeader
+		body := int(binary.BigEndian.Uint32(h[8:])) + BatchOverhead - batchHeader
 		if _, err := c.r.Discard(min(n, body)); err != nil {
 			return next, err
 		}

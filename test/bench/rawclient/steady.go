@@ -1,4 +1,4 @@
-package main
+package rawclient
 
 import (
 	"errors"
@@ -11,27 +11,29 @@ import (
 )
 
 const (
-	// clientWindow is the number of requests that Kafka's clients keep in flight.
-	clientWindow = 5
+	// ClientWindow is the number of requests that Kafka's clients keep in flight.
+	ClientWindow = 5
 	// steadyBatch is the most records in a request. They fit into the default of message.max.bytes.
 	steadyBatch = 512
+	// SteadyRecordBytes is the size of the values that ProduceSteadily sends.
+	SteadyRecordBytes = 1000
 )
 
-// produceSteadily sends a record of 1 KB every interval, as a client without linger does: records that come due while clientWindow
+// ProduceSteadily sends a record of 1 KB every interval, as a client without linger does: records that come due while ClientWindow
 // requests are unanswered share the next one. Apache Kafka serves a connection's requests one by one, and would otherwise fall behind
 // for good. Each latency counts from the time the record was due, so a stall counts against every record that it delays.
-func produceSteadily(addr, topic string, count int, every time.Duration) ([]time.Duration, error) {
-	return produceWhile(addr, topic, every, func(i int) bool { return i < count })
+func ProduceSteadily(addr, topic string, count int, every time.Duration) ([]time.Duration, error) {
+	return ProduceWhile(addr, topic, every, func(i int) bool { return i < count })
 }
 
-// produceWhile is produceSteadily for as long as more accepts the index of the next record.
-func produceWhile(addr, topic string, every time.Duration, more func(int) bool) ([]time.Duration, error) {
-	c, err := dialRaw(addr)
+// ProduceWhile is ProduceSteadily for as long as more accepts the index of the next record.
+func ProduceWhile(addr, topic string, every time.Duration, more func(int) bool) ([]time.Duration, error) {
+	c, err := Dial(addr)
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close()
-	w := &steadyWriter{conn: c, topic: topic, begin: time.Now(), every: every, window: make(chan struct{}, clientWindow), sizes: make(chan int, clientWindow)}
+	w := &steadyWriter{conn: c, topic: topic, begin: time.Now(), every: every, window: make(chan struct{}, ClientWindow), sizes: make(chan int, ClientWindow)}
 	received := make(chan error, 1)
 	go func() { received <- w.receive() }()
 	err = w.send(more)
@@ -42,7 +44,7 @@ func produceWhile(addr, topic string, every time.Duration, more func(int) bool) 
 
 // steadyWriter is shared by the goroutine that sends and the one that receives.
 type steadyWriter struct {
-	conn  *rawConn
+	conn  *Conn
 	topic string
 	begin time.Time
 	every time.Duration
@@ -62,13 +64,13 @@ func (w *steadyWriter) send(more func(int) bool) error {
 	for next := 0; more(next); {
 		yardsticks.SleepUntil(w.due(next))
 		n := 1
-		full := len(w.window) == clientWindow
+		full := len(w.window) == ClientWindow
 		w.window <- struct{}{}
 		for opened := time.Now(); full && n < steadyBatch && !w.due(next+n).After(opened) && more(next+n); {
 			n++
 		}
 		if frames[n] == nil {
-			frames[n] = w.conn.frame(produceRequest(w.topic, 0, batchOf(n, replicatedRecord)))
+			frames[n] = w.conn.Frame(ProduceRequest(w.topic, 0, BatchOf(n, SteadyRecordBytes)))
 		}
 		w.sizes <- n
 		if _, err := w.conn.Write(frames[n]); err != nil {
@@ -93,7 +95,7 @@ func (w *steadyWriter) receive() (err error) {
 }
 
 func (w *steadyWriter) awaitAnswer(records int) error {
-	b, err := w.conn.answer()
+	b, err := w.conn.Answer()
 	if err != nil {
 		return err
 	}
@@ -101,11 +103,11 @@ func (w *steadyWriter) awaitAnswer(records int) error {
 	for range records {
 		w.latencies = append(w.latencies, now.Sub(w.due(len(w.latencies))))
 	}
-	return acknowledged(b)
+	return Acknowledged(b)
 }
 
-// acknowledged reads the answer to a Produce for one topic.
-func acknowledged(b []byte) error {
+// Acknowledged reads the answer to a Produce for one topic.
+func Acknowledged(b []byte) error {
 	resp := kmsg.NewPtrProduceResponse()
 	resp.Version = produceVersion
 	const header = 5 // correlation id, tags

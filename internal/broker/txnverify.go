@@ -77,7 +77,7 @@ func (b *Broker) verifyTxn(ctx context.Context, req *ProduceRequest) []txnCheck 
 	for k, err := range b.o.Transactions.Join(ctx, &m) {
 		out[asked[k]].confirmed = err == nil
 		if err != nil {
-			out[asked[k]].err = fmt.Errorf("%s is not part of transaction %q: %w", m.Partitions[k], m.TransactionalID, verificationError(err, req))
+			out[asked[k]].err = fmt.Errorf("%s is not part of transaction %q: %w", m.Partitions[k], m.TransactionalID, txnVerificationError(err, req))
 		}
 	}
 	return out
@@ -112,8 +112,8 @@ func (b *Broker) beginsTransaction(req *ProduceRequest, i int, e *txnCheck) (tp 
 	return r.tp, coordinator.Producer{ID: h.ProducerID, Epoch: h.ProducerEpoch}, needed && e.err == nil
 }
 
-// verificationError translates a coordinator's error for a Produce response. Clients would not retry the coordinator's own codes there.
-func verificationError(err error, req *ProduceRequest) error {
+// txnVerificationError translates a coordinator's error for a Produce response. Clients would not retry the coordinator's own codes there.
+func txnVerificationError(err error, req *ProduceRequest) error {
 	switch {
 	case errors.Is(err, kerr.ProducerFenced):
 		return fmt.Errorf("%w: %w", kerr.InvalidProducerEpoch, err)

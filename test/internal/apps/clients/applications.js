@@ -1,6 +1,7 @@
 // What the Node.js programs share: the input and the output that ../doc.go describes.
 const { AsyncLocalStorage } = require('node:async_hooks');
 const { randomBytes } = require('node:crypto');
+const { once } = require('node:events');
 const { readFileSync } = require('node:fs');
 const { createInterface } = require('node:readline');
 const { setTimeout: sleep } = require('node:timers/promises');
@@ -8,6 +9,9 @@ const { setTimeout: sleep } = require('node:timers/promises');
 const value = randomBytes(2000);
 const tls = process.env.APPS_CA && { ca: [readFileSync(process.env.APPS_CA)] };
 const credentials = { username: 'app', password: 'app-secret' };
+
+// life has the AbortController of the client that is at work. It is aborted when the client has crashed.
+const life = new AsyncLocalStorage();
 
 // describe includes the causes of an error, which tell more than "failed 4 times".
 function describe(error) {
@@ -24,7 +28,9 @@ class Application {
   }
 
   say(word, ...fields) {
-    console.log([word, this.name, ...fields].join(' ').replaceAll('\n', ' '));
+    if (!life.getStore()?.signal.aborted) {
+      console.log([word, this.name, ...fields].join(' ').replaceAll('\n', ' '));
+    }
   }
 
   report(word, error) {
@@ -36,9 +42,9 @@ class Application {
     this.say('done', offset);
   }
 
-  // write passes one numbered record after another to send, until that throws.
+  // write passes one numbered record after another to send, until that throws or the client has crashed.
   async write(send) {
-    for (;;) {
+    while (!life.getStore().signal.aborted) {
       const key = String(this.#number++);
       await send({ key, value });
       await sleep(this.pace);
@@ -51,25 +57,29 @@ class Application {
   }
 }
 
+// keepRunning passes a signal to work, at which it should close its client.
 async function keepRunning(work, app) {
   for (;;) {
-    await work(app).catch((error) => app.report('crash', error));
+    const client = new AbortController();
+    const crashed = once(client.signal, 'abort');
+    life.run(client, work, app, client.signal).then(() => client.abort(new Error('the client has ended')), (error) => client.abort(error));
+    await crashed;
+    app.report('crash', client.signal.reason);
     await sleep(app.pace);
   }
 }
 
 async function serve(kinds) {
   // An error that a library throws outside of any call would end a real application's process.
-  const current = new AsyncLocalStorage();
   process.on('uncaughtException', (error) => {
-    if (!current.getStore()) {
+    if (!life.getStore()) {
       throw error;
     }
-    current.getStore().report('crash', error);
+    life.getStore().abort(error);
   });
   for await (const line of createInterface({ input: process.stdin })) {
     const app = new Application(line);
-    current.run(app, keepRunning, kinds[app.kind], app);
+    keepRunning(kinds[app.kind], app);
   }
   process.exit();
 }

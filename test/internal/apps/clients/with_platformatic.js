@@ -15,16 +15,12 @@ async function produce(app) {
 }
 
 // A stream that fails is over. The application then starts again where its group has committed.
-async function consume(app) {
+async function consume(app, signal) {
   const { Consumer } = await library;
   const consumer = new Consumer({ ...options(app), groupId: app.group });
-  try {
-    for await (const message of await consumer.consume({ topics: [app.topic], mode: 'committed' })) {
-      app.consumed(message.partition, message.offset);
-    }
-    throw new Error('the stream has ended');
-  } finally {
-    consumer.close(true).catch(() => {});
+  signal.onabort = () => consumer.close(true).catch(() => {});
+  for await (const message of await consumer.consume({ topics: [app.topic], mode: 'committed' })) {
+    app.consumed(message.partition, message.offset);
   }
 }
 

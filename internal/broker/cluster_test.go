@@ -234,7 +234,7 @@ func features() (out []metadata.FeatureRange) {
 func (n *clusterNode) shutDown(handOver bool) {
 	t := n.c.t
 	if handOver {
-		require.NoError(t, n.b.Registration().ControlledShutdown(context.Background()))
+		require.NoError(t, n.b.Registration().ControlledShutdown(context.Background(), nil))
 	}
 	n.end()
 	clean, err := n.b.Close()

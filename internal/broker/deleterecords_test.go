@@ -71,7 +71,7 @@ func TestDeleteRecordsEndsWithTheLeadership(t *testing.T) {
 		go func() { done <- c.nodes[1].deleteRecords("t", 1, time.Hour) }()
 		time.Sleep(time.Second)
 		c.reassign("t", 2, 1)
-		require.NoError(t, c.nodes[1].b.Registration().ControlledShutdown(context.Background()))
+		require.NoError(t, c.nodes[1].b.Registration().ControlledShutdown(context.Background(), nil))
 		require.ErrorIs(t, (<-done).Err, kerr.NotLeaderForPartition)
 		require.ErrorIs(t, c.nodes[1].deleteRecords("t", 1, time.Hour).Err, kerr.NotLeaderForPartition)
 	})

@@ -127,7 +127,7 @@ func freeAfterRestart(t *testing.T, remedy func(*cluster), restart string) {
 
 // stopOnFullDisk is shutDown without room for the files of a clean stop.
 func (n *clusterNode) stopOnFullDisk() {
-	require.NoError(n.c.t, n.b.Registration().ControlledShutdown(n.c.t.Context()))
+	require.NoError(n.c.t, n.b.Registration().ControlledShutdown(n.c.t.Context(), nil))
 	n.end()
 	_, err := n.b.Close()
 	require.ErrorIs(n.c.t, err, syscall.ENOSPC)

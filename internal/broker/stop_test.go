@@ -53,7 +53,7 @@ func TestAStopDoesNotWaitForTheNextHeartbeats(t *testing.T) {
 		n := c.nodes[2]
 		n.must("t", "a")
 		begin := time.Now()
-		require.NoError(t, n.b.Registration().ControlledShutdown(t.Context()))
+		require.NoError(t, n.b.Registration().ControlledShutdown(t.Context(), nil))
 		require.Less(t, time.Since(begin), n.b.Config().Controller.HeartbeatInterval/10)
 		require.NotEqual(t, int32(2), c.partition("t").Leader)
 	})

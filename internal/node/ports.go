@@ -15,7 +15,8 @@ import (
 //	       3. They are opened when every API can be served (startServer).
 //	stop   4. The broker hands over its partitions (controlledShutdown).
 //	       5. It goes on answering, so that its clients learn where the partitions went (redirectClients).
-//	       6. The ports are closed. Each connection answers what it has received, and ends a moment later (server.Shutdown).
+//	       6. The controller fences it, which takes it off the list of brokers that clients get.
+//	       7. The ports are closed. Each connection answers what it has received, and ends a moment later (server.Shutdown).
 
 // refuseClients closes the ports for clients until the broker can answer there.
 //
@@ -33,6 +34,9 @@ const redirectTime = 2 * time.Second
 //
 // The handover takes milliseconds. KafkaJS and @platformatic/kafka look for a new leader or coordinator only after the old one has
 // answered with an error such as NOT_COORDINATOR. If they found its port closed instead, they would use up their retries there and fail.
+//
+// The broker must not be fenced yet. @platformatic/kafka repeats a fetch at the old leader after it has refreshed its metadata, and ends
+// its stream if that broker is missing there.
 func (n *Node) redirectClients(ctx context.Context) {
 	if n.server.HasClients() { // mutant: close-after-handover
 		loop.Sleep(ctx, redirectTime, nil)

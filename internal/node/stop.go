@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"go.uber.org/zap"
@@ -37,9 +38,7 @@ func (n *Node) stop(started bool) error {
 	defer cancel()
 	if started && n.broker != nil {
 		n.readers.SaveStops(ctx)
-		if n.controlledShutdown(ctx) {
-			n.redirectClients(ctx)
-		}
+		n.controlledShutdown(ctx)
 	}
 	var errs []error
 	if n.server != nil {
@@ -75,12 +74,17 @@ func (n *Node) stop(started bool) error {
 	return err
 }
 
-// controlledShutdown moves this broker's leaderships to others, and reports whether it has. If that fails the broker stops anyway, and
-// its partitions fail over as after a crash.
-func (n *Node) controlledShutdown(ctx context.Context) bool {
+// controlledShutdown moves this broker's leaderships to others. If that fails the broker stops anyway, and its
+// partitions fail over as after a crash.
+func (n *Node) controlledShutdown(ctx context.Context) {
 	if !n.o.Config.Node.ControlledShutdown || n.broker.Image().BrokerCount() < 2 {
-		return false
+		return
 	}
+	hasMoved := false
+	moved := sync.OnceFunc(func() {
+		hasMoved = true
+		n.redirectClients(ctx)
+	})
 	var err error
 	attempts := handOverAttempts
 	if !n.broker.Image().Policy().PromptShutdown {
@@ -88,16 +92,15 @@ func (n *Node) controlledShutdown(ctx context.Context) bool {
 	}
 	for range attempts {
 		attempt, cancel := context.WithTimeout(ctx, handOverTimeout)
-		err = n.broker.Registration().ControlledShutdown(attempt)
+		err = n.broker.Registration().ControlledShutdown(attempt, moved)
 		cancel()
 		if leader, _ := n.quorumLeader(); err == nil || leader < 0 {
 			break // no leader can move without an active controller, and the whole cluster may be stopping
 		}
 	}
-	if err != nil {
+	if err != nil && !hasMoved {
 		n.log.Warn("stopping without having handed over the leadership of all partitions", zap.Error(err))
 	}
-	return err == nil
 }
 
 func (n *Node) closeLogs() error {

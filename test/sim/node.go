@@ -216,7 +216,7 @@ func (n *node) shutDown() {
 	l.Go("shutdown", func() {
 		ctx, cancel := context.WithTimeout(l.ctx, shutdownTimeout)
 		defer cancel()
-		_ = l.data.broker.Registration().ControlledShutdown(ctx) // it shuts down all the same
+		_ = l.data.broker.Registration().ControlledShutdown(ctx, nil) // it shuts down all the same
 		n.w.schedule(l, 0, func() {
 			n.life = nil
 			if err := n.excuseFullDisk(l.kill()); err != nil {

@@ -51,11 +51,11 @@ type Client struct {
 	o     Options
 	info  atomic.Pointer[Info]
 	epoch atomic.Int64
-	// stopping is set when a controlled shutdown begins, and stopped when the controller has agreed (registration.G2).
-	stopping, stopped atomic.Bool
-	heartbeatHint     loop.Hint
-	suspicions        atomic.Pointer[[]private.Suspicion]
-	tierReport        atomic.Pointer[func() *private.TierReport]
+	// stopping is set when a controlled shutdown begins (registration.G2).
+	stopping      atomic.Bool
+	heartbeatHint loop.Hint
+	suspicions    atomic.Pointer[[]private.Suspicion]
+	tierReport    atomic.Pointer[func() *private.TierReport]
 	// failure is the error of the last registration or heartbeat, or nil. waits knows since when they fail.
 	failure atomic.Pointer[string]
 	waits   waits.Set

@@ -117,7 +117,7 @@ func TestHeartbeatsEndAfterControlledShutdown(t *testing.T) {
 		c.LogsOpened()
 		c.o.Loops.Go("heartbeats", func() { c.HeartbeatLoop(t.Context()) })
 		time.Sleep(5 * time.Second)
-		require.NoError(t, c.ControlledShutdown(t.Context()))
+		require.NoError(t, c.ControlledShutdown(t.Context(), nil))
 		time.Sleep(time.Minute)
 		beats := received[*kmsg.BrokerHeartbeatRequest](f)
 		require.Len(t, beats, 3)

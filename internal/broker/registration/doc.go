@@ -8,8 +8,8 @@
 // Invariants:
 //
 //	registration.G1  The broker asks to be unfenced only after its logs are open and the controller knows which of them are lost or offline.
-//	registration.G2  After ControlledShutdown is called, every new heartbeat asks to shut down and the broker does not register again. Once the
-//	    controller has agreed, heartbeats end.
+//	registration.G2  After ControlledShutdown is called, only it sends heartbeats. Each asks to shut down, and the broker does not
+//	    register again.
 //	registration.G3  At most one AlterPartition and one AssignReplicasToDirs request is in flight. Changes that arise meanwhile share the next one.
 //	registration.G4  No producer id is handed out twice. A block belongs to one process, and its unused ids are lost when the process ends.
 //

@@ -50,8 +50,8 @@ func (c *Client) Unfence(ctx context.Context) error {
 // directories have failed.
 func (c *Client) HeartbeatLoop(ctx context.Context) error {
 	for c.o.Loops.Sleep(ctx, c.heartbeatInterval(), c.heartbeatHint) {
-		if c.stopped.Load() {
-			continue
+		if c.stopping.Load() {
+			continue // ControlledShutdown sends the remaining heartbeats.
 		}
 		failures, _ := c.dirFailures.state()
 		// A connection can die silently. The timeout leaves room for another heartbeat within the session.
@@ -92,13 +92,19 @@ func (c *Client) ReportTier(report func() *private.TierReport) { c.tierReport.St
 
 // ControlledShutdown asks the controller to move all leaderships away. It returns when the controller agrees to the stop or ctx ends. It
 // may be called again, but it cannot be undone (registration.G2).
-func (c *Client) ControlledShutdown(ctx context.Context) error {
+//
+// The controller moves the leaderships at the first heartbeat, and fences the broker at a later one, once the other brokers know. In
+// between, moved is called unless it is nil. For as long as that takes, the broker stays among those that clients are told of.
+func (c *Client) ControlledShutdown(ctx context.Context, moved func()) error {
 	c.stopping.Store(true)
 	for retry := heartbeatRetry; ; retry *= 2 {
 		resp, err := c.heartbeat(ctx)
 		if err == nil && resp.ShouldShutdown {
-			c.stopped.Store(true)
 			return nil
+		}
+		if err == nil && moved != nil {
+			moved()
+			moved = nil
 		}
 		limit := shutdownRetry
 		if err != nil {

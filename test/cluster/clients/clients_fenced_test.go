@@ -20,7 +20,7 @@ func TestMetadataListsABrokerWhileAllAreFenced(t *testing.T) {
 		c.Bootstrap = harness.HostOf(3)
 		c.CreateTopic("t", 1, 2)
 		require.NoError(t, c.Nodes[2].Stop())
-		require.NoError(t, c.Nodes[3].Node.Parts().Broker.Registration().ControlledShutdown(t.Context()))
+		require.NoError(t, c.Nodes[3].Node.Parts().Broker.Registration().ControlledShutdown(t.Context(), nil))
 		time.Sleep(time.Second)
 
 		c.ExpectCommand(1, "health", "0 of 2 brokers up")

@@ -62,6 +62,7 @@ func TestStoppingBrokerTellsItsClientsOfTheNewLeader(t *testing.T) {
 		metadata, err := kmsg.NewPtrMetadataRequest().RequestWith(c.Context(), broker)
 		require.NoError(c, err)
 		require.NotContains(c, []int32{old.ID, -1}, metadata.Topics[0].Partitions[0].Leader)
+		require.Len(c, metadata.Brokers, 3, "clients look the old leader up once more")
 
 		answered := time.Now()
 		require.NoError(c, <-stopped)

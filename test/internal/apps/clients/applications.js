@@ -21,6 +21,7 @@ function describe(error) {
 
 class Application {
   #number = 0;
+  hasCrashed = false;
 
   constructor(line) {
     const [kind, name, topic, group, , bootstrap, pace] = line.split(' ');
@@ -62,9 +63,10 @@ async function keepRunning(work, app) {
   for (;;) {
     const client = new AbortController();
     const crashed = once(client.signal, 'abort');
-    life.run(client, work, app, client.signal).then(() => client.abort(new Error('the client has ended')), (error) => client.abort(error));
+    life.run(client, () => work(app, client.signal).then(() => client.abort(new Error('it has ended')), (error) => client.abort(error)));
     await crashed;
     app.report('crash', client.signal.reason);
+    app.hasCrashed = true;
     await sleep(app.pace);
   }
 }

@@ -14,11 +14,14 @@ async function produce(app) {
   await app.produce(({ key, value }) => producer.send({ messages: [{ topic: app.topic, key: Buffer.from(key), value }] }));
 }
 
-// A stream that fails is over. The application then starts again where its group has committed.
+let starts = 0;
+
+// A consumer that has crashed often cannot leave its group, which then waits for a minute or two on any broker. So the next one takes
+// another group, and the records that it misses count as a reset.
 async function consume(app, signal) {
   const { Consumer } = await library;
-  const consumer = new Consumer({ ...options(app), groupId: app.group });
-  signal.onabort = () => consumer.close(true).catch(() => {});
+  const consumer = new Consumer({ ...options(app), groupId: app.hasCrashed ? `${app.group}-${starts++}` : app.group });
+  signal.onabort = () => Promise.resolve().then(() => consumer.close(true)).catch(() => {});
   for await (const message of await consumer.consume({ topics: [app.topic], mode: 'committed' })) {
     app.consumed(message.partition, message.offset);
   }

@@ -23,7 +23,7 @@ import (
 // A start can wait for minutes, for example for the controllers. A new client that is refused tries its next bootstrap address at once.
 // If it were accepted and got no answer, it would wait for its timeout of 15 to 75 seconds, beside brokers that are healthy.
 func (n *Node) refuseClients() error {
-	return n.sockets.SuspendBrokers() // mutant: accept-while-starting
+	return n.sockets.SuspendBrokers() // mutant: ports/accept-while-starting
 }
 
 // redirectTime is how long Kafka's brokers answer after a handover, because they wait for their next heartbeat. It has to be well above
@@ -38,7 +38,7 @@ const redirectTime = 2 * time.Second
 // The broker must not be fenced yet. @platformatic/kafka repeats a fetch at the old leader after it has refreshed its metadata, and ends
 // its stream if that broker is missing there.
 func (n *Node) redirectClients(ctx context.Context) {
-	if n.server.HasClients() { // mutant: close-after-handover
+	if n.server.HasClients() { // mutant: ports/close-after-handover
 		loop.Sleep(ctx, redirectTime, nil)
 	}
 }

@@ -257,7 +257,7 @@ func (c *conn) isClient() bool { return c.served.Load() && c.fromClient.Load() }
 // A stopping server answers the waiting fetches at once. If KafkaJS reads such an answer together with the end of the stream, it queues
 // its next request on the closing connection, where no timeout covers it. That consumer then hangs for ever and reports nothing.
 func (c *conn) delayClose() {
-	if c.isClient() { // mutant: close-with-last-answer
+	if c.isClient() { // mutant: ports/close-with-last-answer
 		loop.Sleep(c.alive, closeDelay-c.silence(), nil)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -111,15 +112,16 @@ func (c *contest) play(t *testing.T, e maintenanceEvent, software kafka.Software
 }
 
 // portFaults take the remedies of internal/node/ports.go out. Each names an event and a library that must then be worse off.
+// The prefix of their names keeps the simulator from taking their marks for its own.
 var portFaults = []struct {
 	name, file     string
 	mutation       mutate.Mutation
 	event, library string
 	harm           apps.HarmKind
 }{
-	{"close-after-handover", "internal/node/ports.go", mutate.ConditionFalse, "rolling-restart", "kafkajs", apps.Crash},
-	{"close-with-last-answer", "internal/server/conn.go", mutate.ConditionFalse, "full-restart", "kafkajs", apps.Silence},
-	{"accept-while-starting", "internal/node/ports.go", returnAtOnce, "waiting-start", "sarama", apps.Pause},
+	{"ports/close-after-handover", "internal/node/ports.go", mutate.ConditionFalse, "rolling-restart", "kafkajs", apps.Crash},
+	{"ports/close-with-last-answer", "internal/server/conn.go", mutate.ConditionFalse, "full-restart", "kafkajs", apps.Silence},
+	{"ports/accept-while-starting", "internal/node/ports.go", returnAtOnce, "waiting-start", "sarama", apps.Pause},
 }
 
 var returnAtOnce = mutate.Mutation{Target: mutate.Statement, Format: "if %[2]s { return nil }; %[1]s"}
@@ -131,7 +133,7 @@ func TestDeliberateFaultsOfPortsAreFound(t *testing.T) {
 		if i < 0 {
 			continue
 		}
-		t.Run(fault.name, func(t *testing.T) {
+		t.Run(path.Base(fault.name), func(t *testing.T) {
 			t.Setenv(mutate.Switch, fault.name)
 			c := newContest(t, fault.library)
 			c.binary = binary

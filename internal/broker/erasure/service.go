@@ -356,7 +356,9 @@ func (s *Service) describe(ctx context.Context, q copies.Query, hidden func(*met
 	if len(q.Below) > 0 && len(topics) > 0 {
 		return s.describeOffsets(ctx, img, topics[0], q)
 	}
-	due := func(w *watch) bool { return len(q.Topics) > 0 || w.surveyed.IsZero() || namesReturnedBroker(w.last, img) }
+	due := func(w *watch) bool {
+		return len(q.Topics) > 0 || w.surveyed.IsZero() || namesReturnedBroker(w.last, img)
+	}
 	err = s.refresh(ctx, img, s.filter(topics, due))
 	for _, t := range topics {
 		s.update(t, func(w *watch) {

@@ -22,13 +22,19 @@ func withWatchedTopics(t *testing.T, test func(c *harness.Cluster)) {
 	})
 }
 
+// With TCP, the first write to a connection of the old process succeeds. Here it does so only while the path is cut.
 func TestRestartedBrokerCanBeSearchedAtOnce(t *testing.T) {
 	withWatchedTopics(t, func(c *harness.Cluster) {
-		c.Nodes[3].Restart()
-		time.Sleep(time.Second)
+		c.Nodes[1].Kill(1, 100) // The clock of a controller is compared on other connections, so these stay unused.
+		require.NoError(c, c.Nodes[1].Start())
+		c.AwaitInSync()
+		line := "compaction describe"
 		for i := range 20 {
-			require.NotContains(c, c.ExpectCommand(0, fmt.Sprint("compaction describe watched", i)), "cannot be searched")
+			line += fmt.Sprint(" watched", i)
 		}
+		c.Net.Cut(harness.HostOf(2), harness.HostOf(1))
+		time.AfterFunc(200*time.Millisecond, c.Net.HealAll)
+		require.NotContains(c, c.ExpectCommand(0, line), "cannot be searched")
 	})
 }
 

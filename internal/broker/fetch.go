@@ -21,7 +21,7 @@ import (
 func (b *Broker) Fetch(ctx context.Context, req FetchRequest, done func([]FetchedPartition)) {
 	op := &fetchOp{b: b, req: req, done: done, watch: req.Watch, asked: len(req.Partitions), results: req.Results}
 	if req.ReplicaID >= 0 && (req.MaxWait > 0 || req.Watch != nil) { // The question of a leadercheck has no wait and no session.
-		b.o.Lease.FollowerFetched(req.ReplicaID, b.leaseWaits.staysAfterEviction)
+		b.o.Lease.FollowerFetched(req.ReplicaID)
 	}
 	if op.watch != nil {
 		op.watch.begin(op, &op.req)

@@ -24,17 +24,6 @@ func (l *leaseWaits) mustWait(r *replica) bool {
 	return !l.b.o.Lease.Held() && !staleness.LeadsAlone(l.b.o.NodeID, r.partitionState())
 }
 
-// staysAfterEviction reports whether a follower has a partition that would fall below min.insync.replicas without this leader.
-func (l *leaseWaits) staysAfterEviction(follower int32) bool {
-	for r := range l.b.replicas {
-		p, log := r.partitionState(), r.log()
-		if log != nil && p.Leader == l.b.o.NodeID && p.HasReplica(follower) && len(p.ISR) <= int(log.Config().MinInsyncReplicas) {
-			return true
-		}
-	}
-	return false
-}
-
 func (l *leaseWaits) run(ctx context.Context) {
 	b := l.b
 	for b.loops.Sleep(ctx, loop.Forever, l.parked) {

@@ -30,14 +30,14 @@ type Lease struct {
 	// until is the end of the lease. A writer holds mu.
 	until atomic.Int64
 	mu    sync.Mutex
-	// answered is the time of the last answer of a neighbor.
-	answered time.Duration
+	// These are the times of the last answer of a neighbor and of the last accepted heartbeat.
+	answered, accepted time.Duration
 }
 
 type follower struct {
 	fetched atomic.Int64
-	// believed is when its fetches can end the present gap. It belongs to Lease.mu.
-	believed time.Duration
+	// resumed is when it began to fetch after its last silence. It belongs to Lease.mu.
+	resumed time.Duration
 }
 
 // unwatched is the end of the lease of a broker without neighbors, which nobody can report.
@@ -95,18 +95,17 @@ func (l *Lease) HeartbeatAccepted(sent time.Time, confirmed bool) {
 		return
 	}
 	l.heard.Store(true)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.accepted = time.Since(l.base)
 	if confirmed {
-		l.mu.Lock()
-		defer l.mu.Unlock()
 		l.extendLocked(sent.Sub(l.base) - MaxProofAge(l.config) + l.term)
 	}
 }
 
-// FollowerFetched records a follower's request. staysAfterEviction reports whether it follows a partition that an evicted leader keeps.
-//
-// It ends a gap only if the follower goes on fetching. Its first request may have waited in a socket, and it needs a moment to read of an
-// eviction. If it would fetch on even then, the gap lasts until the session of an evicted broker would have ended.
-func (l *Lease) FollowerFetched(id int32, staysAfterEviction func(follower int32) bool) {
+// FollowerFetched records a follower's request. After a gap, the follower has to go on fetching for a while, because its first request may
+// have waited in a socket.
+func (l *Lease) FollowerFetched(id int32) {
 	if l == nil || l.image().Broker(id) == nil {
 		return
 	}
@@ -122,19 +121,26 @@ func (l *Lease) FollowerFetched(id int32, staysAfterEviction func(follower int32
 		return
 	}
 	l.heard.Store(true)
-	if silence >= l.term && !l.Held() { // mutant: overlook-gap
-		f.believed = now + l.term/2
-		if staysAfterEviction(id) {
-			f.believed = now + l.config.Controller.SessionTimeout
-		}
+	if silence >= l.term { // mutant: overlook-gap
+		f.resumed = now
 	}
-	if l.Held() || now >= f.believed {
+	if l.Held() || now >= f.resumed+l.probationLocked() {
 		l.extendLocked(now + l.term)
 	}
 }
 
+// probationLocked returns how long that is. If a heartbeat was overdue before the gap and none was accepted since, there was no controller to
+// evict the broker. Otherwise one may have done so, and followers fetch on from the partitions that the broker keeps until its session ends.
+func (l *Lease) probationLocked() time.Duration {
+	lastContact := time.Duration(l.until.Load()) - l.term
+	if l.accepted+l.config.Controller.HeartbeatInterval+l.term/4 < lastContact {
+		return l.term / 2
+	}
+	return l.config.Controller.SessionTimeout
+}
+
 // AllStopped records that the processes of all neighbors were seen to end. They report nobody, so the broker follows itself.
-func (l *Lease) AllStopped() { l.FollowerFetched(l.config.Node.ID, func(int32) bool { return false }) }
+func (l *Lease) AllStopped() { l.FollowerFetched(l.config.Node.ID) }
 
 func (l *Lease) extendLocked(until time.Duration) {
 	l.until.Store(max(l.until.Load(), int64(until)))

@@ -22,16 +22,15 @@ func newTestLease(t *testing.T, racks string) *Lease {
 	require.NoError(t, err)
 	c := &config.Config{}
 	c.FailureDetection.Timeout, c.Controller.SessionTimeout = 2*time.Second, 3*time.Second
+	c.Controller.HeartbeatInterval = 500 * time.Millisecond
 	l := NewLease(c, func() *metadata.Image { return img })
 	l.Watched(true)
 	return l
 }
 
-func leaves(int32) bool { return false }
-
-// Each event comes 450 ms after the last. It is n for an answer of broker 1, f for its fetch, k for its fetch of a partition that an evicted
-// leader keeps, s for the sight of stopped neighbors, c for a confirmed heartbeat, a for one that is only accepted, o for the late answer to
-// a heartbeat from the beginning, u for the loss of all neighbors, and a dot for silence. The result is L while the lease is held.
+// Each event comes 450 ms after the last. It is n for an answer of broker 1, f for its fetch, s for the sight of stopped neighbors,
+// c for a confirmed heartbeat, a for one that is only accepted, o for the late answer to a heartbeat from the beginning,
+// u for the loss of all neighbors, and a dot for silence. The result is L while the lease is held.
 func TestLease(t *testing.T) {
 	for name, tc := range map[string]struct{ events, want string }{
 		"no neighbors":                    {"u...c....", "LLLLLLLLL"},
@@ -41,9 +40,10 @@ func TestLease(t *testing.T) {
 		"a gap that a controller ends":    {"n...nac..nn", "LLL---LL---"},
 		"neighbors keep the new lease":    {"n...ncn.n", "LLL--LLLL"},
 		"neighbors end no gap":            {"n...nnnnnnnnnn", "LLL-----------"},
-		"a gap that a follower ends":      {"f...ffff", "LLL---LL"},
-		"fetches that have waited":        {"f...f..f..f", "LLL--------"},
-		"a follower that would stay":      {"k...kkkkkkkkk", "LLL--------LL"},
+		"a gap without a controller":      {"fff...ffff", "LLLLL---LL"},
+		"fetches that have waited":        {"fff...f..f..f", "LLLLL--------"},
+		"a controller before the gap":     {"fcf...fffffffff", "LLLLL--------LL"},
+		"a controller after the gap":      {"fff...fafffffff", "LLLLL--------LL"},
 		"the last running node pauses":    {"sss...ssss", "LLLLL---LL"},
 		"a heartbeat from before the gap": {"n...nnonn", "LLL------"},
 		"the last neighbor leaves":        {"nu....nnn", "LLLLLLLLL"},
@@ -56,8 +56,8 @@ func TestLease(t *testing.T) {
 				switch event {
 				case 'n':
 					l.NeighborAnswered(1)
-				case 'f', 'k':
-					l.FollowerFetched(1, func(int32) bool { return event == 'k' })
+				case 'f':
+					l.FollowerFetched(1)
 				case 's':
 					l.AllStopped()
 				case 'c', 'a':
@@ -82,7 +82,7 @@ func TestWhatABrokerInTheSameRackShows(t *testing.T) {
 			fetched, answered := newTestLease(t, racks), newTestLease(t, racks)
 			for range 4 {
 				time.Sleep(450 * time.Millisecond)
-				fetched.FollowerFetched(1, leaves)
+				fetched.FollowerFetched(1)
 				answered.NeighborAnswered(1)
 			}
 			require.Equal(t, want.fetch, fetched.Held(), racks)

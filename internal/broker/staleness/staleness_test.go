@@ -60,7 +60,7 @@ func TestCutOffBrokerTakesWritesWhoseFollowersAllFetch(t *testing.T) {
 		g := NewGuard(l)
 		g.state.Store(int32(cutOff))
 		time.Sleep(time.Minute)
-		l.FollowerFetched(1, leaves)
+		l.FollowerFetched(1)
 		near := &metadata.Partition{ISR: []int32{0, 1}}
 		require.Equal(t, errCutOff, g.CheckWrite(&metadata.Partition{ISR: []int32{0, 1, 2}}))
 		require.NoError(t, g.CheckWrite(near))

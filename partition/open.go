@@ -299,7 +299,9 @@ func (o *opener) finish(ctx context.Context) error {
 	}
 	if original := o.Original; original != nil {
 		original.mu.Lock()
+		p.mu.Lock()
 		p.producers.catchUpWith(&original.producers)
+		p.mu.Unlock()
 		original.mu.Unlock()
 	}
 	openUnverified(p, o.skipped, o.otherFiles)

@@ -23,13 +23,13 @@
 // # Reading the code
 //
 // Each piece of state has one owner, which explains its rules at the top of its first file. The operations say in which order the owners act.
-// Read partition.go first, and then the operation and the owners that your question is about. testdata/stories shows the file operations and
-// the outcome of common cases, with one short file for each.
+// Look in testdata/stories first, where one short file for each common case shows its outcome, its reason and its file operations. Then read
+// partition.go, and the operation and the owners that your question is about.
 //
 //	Operation            What happens when                          Go on with
 //	append.go            a leader appends, or its write fails       producers.go for retries, log_files.go for errors
 //	roll.go, flush.go    a segment is full, or a sync is due        synced.go; flush_volume.go for many logs at once
-//	read.go              a read meets a bound, a gap or a hole      read_view.go if the log changes meanwhile, lookup.go for times
+//	read.go              a read meets a bound, a gap or a hole      read_view.go if the log changes during or after it
 //	follow.go            a follower copies batches, also with gaps  epochs_copy.go
 //	commit.go            records leave the log, in any way          authority.go, and then one of the next four
 //	  truncate.go        the end is cut                             restart.go if nothing stays
@@ -51,8 +51,8 @@
 //	snapshots.go  the producers at each roll and clean stop         OFFSET.snapshot
 //	points*.go    shortcuts for a recovery or a truncation          durable-point.deleted
 //
-// erasure.go, keptbytes.go, rolltimer.go and upkeep.go have smaller owners. types.go and damage.go have the exported types, and queries.go and
-// editor.go only pass calls on.
+// erasure.go, keptbytes.go, rolltimer.go and upkeep.go have smaller owners. lookup.go searches by time. types.go and damage.go have the
+// exported types, and queries.go and editor.go only pass calls on.
 //
 // The suffixes .tmp and .deleted make a program that would not keep such a file right remove it: an earlier release, and for .deleted also
 // Apache Kafka. The folder may also hold segments.plan (swap.go), restart.plan (restart.go), unverified-*.deleted (unverified.go),
@@ -62,6 +62,9 @@
 //
 // The order is Partition.rebuilding, Partition.changing, Partition.mu, and last the locks inside snapshotFiles, pointFile and Unverified.
 // An append needs only mu, and an ordinary read no lock. Partition says what each of its locks guards.
+//
+// Slow work, such as a compaction, a repair or a flush, lets other changes go on. It first notes the generation of the log, which every
+// truncation and restart raises, and its result counts only if that is still the same at the end.
 //
 // # Rules
 //

@@ -36,7 +36,9 @@ type Download struct {
 	BeforeCommit func(from int64) error
 }
 
-// download writes the segments of one Download.
+// download writes the segments of one Download. Say that the disk begins at offset 100, and gets 0 to 99 back. The tier has only batches and
+// their outcomes, so the transaction indexes, snapshots and epochs are derived as the batches pass. That takes no lock, and nothing counts
+// before prependSegments.
 type download struct {
 	Download
 	p          *Partition
@@ -80,18 +82,20 @@ func (w *download) run() error {
 	if err == nil {
 		err = w.p.log.Finish(w.new.Segments())
 	}
-	if err == nil {
+	if err == nil { // The tier may be compacted less than the disk, so the cleaner has to come to these offsets again.
 		err = w.BeforeCommit(w.From)
 	}
 	if err != nil {
 		return err
 	}
 	return w.p.commit(removal.None(), func(c *change) error {
+		// The new segments must still join the disk. If it has dropped 100 to 199 meanwhile, the log would jump from 99 to 200.
 		if !c.tiered || c.mark.Tier != w.Tier || w.p.Generation() != w.generation ||
 			w.p.FirstSegmentBase() != w.To || c.logStart >= w.To || w.p.log.CountBelow(w.p.LocalStart()) > 0 {
 			return seglog.ErrChanged
 		}
 		c.download, c.mark.LocalStart = w, max(w.From, c.logStart)
+		// Say that the tier has removed k=old at 10 and its tombstone at 50. A follower that ends at 30 and went on from here would keep k.
 		c.mark.FetchFloor = max(c.mark.FetchFloor, min(w.CompactedBelow, w.To))
 		return nil
 	})
@@ -192,7 +196,7 @@ func (w *download) joinDisk() error {
 // crash would leave a hole at 0 to 99.
 func (c *change) prependSegments() error {
 	p, d := c.p, c.download
-	p.holes.raiseGapsBelow(d.lastGap)
+	p.holes.raiseGapsBelow(d.lastGap) // The tier's gaps would otherwise count as holes.
 	p.mu.Lock()
 	if d.lastGap > 0 || p.epochs.at(c.mark.LocalStart) < 0 { // The copy of a compacted log may not know where an epoch begins.
 		p.epochs.splice(d.epochs, d.To)

@@ -10,8 +10,10 @@ import (
 
 // outcomes makes sure that downloaded transactions end as they do in the tier. The tier lists its aborted transactions, whereas a log
 // derives them from its markers, which may be missing: in an object that was given up, or beyond the end of a read-only restore.
-// A first reading finds such transactions. A second one settles them as compaction would:
-// aborted batches go, and the others lose their transactional bit.
+//
+// Say that the tier lists producer 7's batch 10 as aborted, and has lost the ABORT at 20. On the disk, that producer's COMMIT at 30 would commit
+// batch 10 too. A first reading finds such transactions. A second one settles them as compaction would: aborted batches go, and the others
+// lose their transactional bit.
 type outcomes struct {
 	open map[int64]openTxn
 	// unmarked holds, by producer, the offsets of the transactions that no marker ends correctly.

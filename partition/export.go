@@ -37,6 +37,9 @@ func (e *Export) Release() {
 // Export verifies the batches that hold the offsets from from up to to, and passes each to visit. to must be the end
 // of a batch, at or below the last stable offset. Damage is recorded as a read would record it, and is a *DamageError.
 // An error of visit is returned as it is. seglog.ErrChanged means that the segments have changed meanwhile.
+//
+// It is stricter than Read, because the result may become the only copy. A flipped bit at offset 50 can be repaired now, but not after all
+// replicas have dropped their segments. And above the last stable offset, Aborted would lack the transactions that are yet to abort.
 func (p *Partition) Export(from, to int64, visit func(record.Batch) error) (*Export, error) {
 	e, want, generation := &Export{}, offsetRange{from, to}, p.Generation()
 	var segs []*segment.Segment
@@ -52,7 +55,7 @@ func (p *Partition) Export(from, to int64, visit func(record.Batch) error) (*Exp
 	if err == nil {
 		e.Written, err = p.writtenAt(segs[len(segs)-1])
 	}
-	if err == nil && p.Generation() != generation {
+	if err == nil && p.Generation() != generation { // A truncation cuts a file in place, so Parts may no longer be what was verified.
 		err = seglog.ErrChanged
 	}
 	if err != nil {
@@ -68,7 +71,8 @@ func (v *view) describeExport(want offsetRange, e *Export) (segs []*segment.Segm
 		return nil, fmt.Errorf("offsets %d to %d are outside of the stable part of the disk, %d to %d: %w",
 			want.from, want.to, v.local, v.b.LastStable, kerr.OffsetOutOfRange)
 	}
-	// Damage above the range matters too, if it may hide the marker of a transaction in the range.
+	// Damage above the range matters too. Say that the range ends at 100, that a transaction is open since 90, and that 110 is lost. That may be
+	// its ABORT, and the copy would show those records as committed for ever.
 	settled, err := v.p.history.committedEnd(want.from, want.to)
 	if err != nil {
 		return nil, err
@@ -93,6 +97,7 @@ func (v *view) describeExport(want offsetRange, e *Export) (segs []*segment.Segm
 	return segs, err
 }
 
+// abortedOverlapping searches beyond the range, as view.aborted does, because an abort is listed in the segment of its marker.
 func (v *view) abortedOverlapping(want offsetRange) (list []segment.Aborted, err error) {
 	segs := v.from(want.from)
 	for more := true; more; segs = segs[1:] {
@@ -187,7 +192,8 @@ func (p *Partition) StartPointAt(offset int64) (start StartPoint, err error) {
 	return start, err
 }
 
-// snapshot returns the producers at an offset. It refuses to replay across damage.
+// snapshot returns the producers at an offset. It refuses to replay across damage. A snapshot at 100 that has missed a marker at 50 would
+// keep that transaction open in every log that begins from it, and no repair would reach those logs.
 func (v *view) snapshot(offset int64) ([]byte, error) {
 	s := v.from(offset)[0]
 	v.use(s)

@@ -113,6 +113,8 @@ func (h *producerHistory) producersForStart(offset int64) (*producer.State, erro
 // correctOpenTxns follows a replay. Say that the snapshot at offset 100 has a transaction that is open since 90, and that compaction has
 // removed its marker at 110. The replay leaves it open, which would hold the last stable offset at 90 for ever. But a marker goes only after
 // all replicas have cleared the transactional bit of its batches. So a transaction is open only if a batch still has that bit.
+//
+// For the same reason, a transaction whose first segments were deleted begins at its first batch that is left on the disk.
 func (h *producerHistory) correctOpenTxns(producers *producer.State) (err error) {
 	producers.CorrectOpen(func(id, first int64) (at int64, ok bool) {
 		if err == nil {

@@ -105,7 +105,7 @@ func (m *markerSearch) replayFrom(tier TierEnd) (producers *producer.State, err 
 // markerSearch is one call of LostMarkers. Say that producer 7 has a transaction open since offset 90, and that no replica has 100 to 109.
 // If its ABORT was among those and they simply became a gap, its next COMMIT would commit the aborted records. So a marker goes into the hole.
 // Its outcome comes from the first of these that knows it: the bad bytes, the transaction index, the tier, and what the producer did next.
-// If none does, the transaction counts as aborted, and the caller is told.
+// If none does, the transaction counts as aborted, and the caller is told. The opposite guess could show consumers records that were aborted.
 type markerSearch struct {
 	p *Partition
 	d Damage
@@ -136,7 +136,7 @@ func (m *markerSearch) run(open []producer.Info) error {
 		m.placed = found
 		return nil
 	}
-	m.p.rebuilding.Lock()
+	m.p.rebuilding.Lock() // A rebuilt index would lose the entries of the hole, between the check that it is complete and its use.
 	defer m.p.rebuilding.Unlock()
 	if err := m.loadIndex(holes[i]); err != nil {
 		return err
@@ -146,6 +146,7 @@ func (m *markerSearch) run(open []producer.Info) error {
 			return err
 		}
 	}
+	// Any free offset will do, because the hole has no records that a marker could come before or after.
 	for at := m.d.From; at < m.d.To && len(m.unplaced) > 0; at++ {
 		if m.placed[at] == nil {
 			m.placed[at], m.unplaced = m.unplaced[0], m.unplaced[1:]
@@ -170,8 +171,9 @@ func (m *markerSearch) loadIndex(h segment.Hole) (err error) {
 	return err
 }
 
-// decide adds the marker that a transaction needs, if any.
+// decide adds the marker that a transaction needs, if any. The examples are those of markerSearch: it is open since 90, and 100 to 109 are lost.
 func (m *markerSearch) decide(txn producer.Info) error {
+	// If 95 is lost too, it may have ended there, and a marker at 100 could end the producer's next transaction instead.
 	if earlier := m.p.holes.in(max(txn.TxnFirstOffset, m.tierEnd), m.d.From); len(earlier) > 0 && m.tierEnd < m.d.From {
 		return fmt.Errorf("a transaction also runs through the damage at offset %d, which must be repaired or given up first", earlier[0].From)
 	}
@@ -179,20 +181,23 @@ func (m *markerSearch) decide(txn producer.Info) error {
 		return record.EndTxnMarker(txn.ProducerID, txn.Epoch, max(txn.CoordinatorEpoch, 0), commit, txn.LastTimestamp)
 	}
 	abort, indexed := nextAbort(m.aborted, txn, m.d.From)
-	if indexed && m.lost(abort.LastOffset) { // If that one began in the damage, this one has ended before it, and not by an abort.
+	// The index has an ABORT at 105. If that is for the records from 90 on, it is the lost marker. If it is for those from 103 on, this
+	// transaction has ended before them without an entry, so it has committed.
+	if indexed && m.lost(abort.LastOffset) {
 		m.placed[abort.LastOffset] = marker(m.lost(abort.FirstOffset))
 		return nil
 	}
 	next, err := m.sequelOf(txn)
 	switch commit, decided := m.decided[txn.ProducerID]; {
 	case err != nil || next.continues: // Its marker is still to come.
-	case decided:
+	case decided: // The tier or the caller knows the outcome.
 		m.end(marker(commit), next.in != nil && next.aborts != commit)
 	case next.separate && (m.complete || next.in == m.s): // It has ended in the damage, and an index that would list an abort does not.
 		m.unplaced = append(m.unplaced, marker(true))
 	case !m.complete: // Nothing rules out an abort.
 		m.presumed = append(m.presumed, AbortedTxn{txn.ProducerID, txn.TxnFirstOffset})
 		m.end(marker(false), next.aborts)
+	default: // It was not aborted in the damage, and may still be running. The producer's next marker ends it.
 	}
 	return err
 }
@@ -225,6 +230,9 @@ type sequel struct {
 	continues, separate bool
 }
 
+// sequelOf reads on to the producer's next marker. Say that it is an ABORT at 150. If the index lists that for the records from 90 on, it ends
+// this transaction. If it lists it from 120 on, that is another one, so this one has ended in the damage. A COMMIT has no entry in the index,
+// and only its epoch can show which transaction it ends.
 func (m *markerSearch) sequelOf(txn producer.Info) (q sequel, err error) {
 	p, d := m.p, m.d
 	p.mu.Lock()
@@ -281,7 +289,8 @@ const (
 )
 
 // markersInBadBytes returns the markers of a hole by their offsets. ok is false unless its bytes prove that these are all: the headers
-// must account for every offset, and a batch with the size of a marker must be within one bit of its checksum.
+// must account for every offset, and a batch with the size of a marker must be within one bit of its checksum. A single
+// flipped bit can turn an ABORT into a COMMIT, or a marker into data.
 func markersInBadBytes(bad []byte, h segment.Hole) (markers map[int64]record.Batch, ok bool) {
 	markers = map[int64]record.Batch{}
 	next := h.From

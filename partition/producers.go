@@ -125,6 +125,9 @@ func (ps *producerState) reportAdded(before int) {
 
 // lastStable returns the last stable offset for the high watermark of b. A transaction holds it back until its marker is below the high
 // watermark, because a marker that is not replicated may still be truncated.
+//
+// It is never below the log start, because consumers that begin at the end would get an offset that is out of range. If a transaction is open
+// since 40 and DeleteRecords moves the start to 60, the transaction stays open, and holds the last stable offset at 60.
 func (ps *producerState) lastStable(b *bounds) int64 {
 	return max(b.LogStart, ps.state.LastStable(b.HighWatermark))
 }

@@ -13,6 +13,13 @@ import (
 // view is the log as one reader sees it. Readers take no lock, so that they do not hold up appends. They look afterwards whether the log has
 // changed under them, and then read again. Say that a reader has found the position of offset 150, and that the log is cut at 120 and
 // refilled. That position may now be in the middle of another batch.
+//
+// That check ends when Read returns. Its result is a range of an open file, which the caller sends later, and no change waits for that:
+//
+//   - If the segment is deleted or replaced, the file stays open until Release, and the range keeps its old bytes.
+//   - If it is truncated, the file is cut in place, as in Kafka. The send then meets the end of the file and fails. Or the log has grown
+//     again, and the range has other bytes. An ordinary truncation cuts only above the high watermark, where only followers read, and
+//     AppendAsFollower checks the checksum, the offset and the leader epoch of each batch.
 type view struct {
 	p *Partition
 	b *bounds

@@ -18,6 +18,9 @@ import (
 // repair is the rewriting of one damaged segment. Say that segment 0 has a hole at offsets 40 to 49. Its good batches and those of another
 // replica go into a new segment (repair_source.go). Then all that was derived without 40 to 49 is corrected (repair_producers.go), and only
 // then does the swap close the hole. In the other order, a crash in between would leave a healthy log that shows aborted records.
+//
+// The damaged file leaves the log like any replaced segment, and is removed after file.delete.delay.ms. Its bad bytes are kept only if a part
+// of their hole stays (keptbytes.go).
 type repair struct {
 	RepairOptions
 	p          *Partition
@@ -36,9 +39,9 @@ type repair struct {
 	imported     epoch.Cache
 	epochsDiffer bool
 	lastGap      int64 // the end of the last gap in the source's batches
-	// repaired is set once the source has answered for some offsets, and holed once a hole stays.
-	repaired, holed bool
-	lost            error // why the last hole in want stays
+	// repaired is set once the source has answered for some offsets, and holeStays once the new segments have a hole.
+	repaired, holeStays bool
+	lost                error // why the last hole in want stays
 }
 
 type snapshot struct {
@@ -53,7 +56,8 @@ type snapshot struct {
 //
 // Unreadable damage is first read again, and the source is asked only for what still fails.
 //
-// The source may be compacted less than this log. The caller must therefore lower the progress of compaction to d.From first.
+// The source may be compacted less than this log. The caller must therefore lower the progress of compaction to d.From first. Otherwise
+// the repair could bring k=old back at an offset that counts as clean, and k would have it again once its tombstone has gone.
 //
 // A *RefusedError is about the source's batches, and a *DamageError means that the source had none of the offsets. seglog.ErrChanged
 // means that the log or its damage has changed.
@@ -103,7 +107,7 @@ func (r *repair) run(ctx context.Context) error {
 	return err
 }
 
-// sealDamaged finds the damaged segment, and rolls it if it is the active one.
+// sealDamaged finds the damaged segment, and rolls it if it is the active one, because the copy would miss what is appended meanwhile.
 func (r *repair) sealDamaged() error {
 	p := r.p
 	damage := p.holes.in(r.want.from, r.want.to)
@@ -146,6 +150,7 @@ func (r *repair) rewrite(ctx context.Context) (err error) {
 			return errors.Join(ctx.Err(), r.add(b))
 		},
 		Hole: func(h segment.Hole, known bool) error {
+			// Say that the copy finds offset 70 bad too. That is recorded first, so that the caller hears of it, and the next attempt knows it.
 			if !known && (!retries || h.Pos < retried.Pos || h.End > retried.End) {
 				return errors.Join(seglog.ErrChanged, r.old.Examine(nil, p.withEpochs()))
 			}
@@ -155,7 +160,7 @@ func (r *repair) rewrite(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if !r.repaired && !reread {
+	if !r.repaired && !reread { // The copy is no better than the old segment.
 		return errors.Join(r.lost, ctx.Err())
 	}
 	return r.new.Finish(r.old)
@@ -166,7 +171,7 @@ func (r *repair) add(b record.Batch) error {
 	before := r.new.Current()
 	err := r.new.Add(b)
 	if err == nil && r.new.Current() != before {
-		err = r.enter(b.BaseOffset())
+		err = r.snapshotAtBase(b.BaseOffset())
 	}
 	if err != nil {
 		return err
@@ -176,10 +181,10 @@ func (r *repair) add(b record.Batch) error {
 	return applyBatch(r.producers, b, r.new.Current())
 }
 
-// enter notes the snapshot for the base of a new segment, from which its transaction index follows. After a hole, an existing snapshot knows
-// more than the replay.
-func (r *repair) enter(base int64) error {
-	if !r.holed {
+// snapshotAtBase notes the snapshot for the base of a new segment, from which its transaction index follows. But say that 40 to 49 stay lost.
+// The replay has then missed their markers, and a snapshot that was taken at 100 before the damage has not. So the replay goes on from that.
+func (r *repair) snapshotAtBase(base int64) error {
+	if !r.holeStays {
 		r.snapshots = append(r.snapshots, snapshot{base, r.producers.AppendSnapshot(nil)})
 		return nil
 	}
@@ -190,7 +195,8 @@ func (r *repair) enter(base int64) error {
 	return err
 }
 
-// fill appends what the source has for a hole, and keeps a hole for the rest. Offsets below the log start become a gap.
+// fill appends what the source has for a hole, and keeps a hole for the rest. Offsets below the log start become a gap, because they are
+// deleted, and no replica need have them.
 func (r *repair) fill(ctx context.Context, h segment.Hole, start int64) error {
 	if h.From < start {
 		r.lastGap = max(r.lastGap, min(h.To, start))
@@ -203,7 +209,7 @@ func (r *repair) fill(ctx context.Context, h segment.Hole, start int64) error {
 			next = min(next, r.want.from)
 		case at < r.want.to && r.hasEnough(h):
 			r.want.to = at // The rest gets a segment of its own, so that the next step does not copy this one again.
-			if err := errors.Join(r.new.Begin(at), r.enter(at)); err != nil {
+			if err := errors.Join(r.new.Begin(at), r.snapshotAtBase(at)); err != nil {
 				return err
 			}
 		case at < r.want.to:
@@ -224,7 +230,8 @@ func (r *repair) fill(ctx context.Context, h segment.Hole, start int64) error {
 	return r.p.kept.save(r.old, h, &r.p.mu)
 }
 
-// hasEnough reports whether what was fetched for a hole should be committed before more is: it fills a segment, or the disk.
+// hasEnough reports whether what was fetched for a hole should be committed before more is: it fills a segment, or the disk. Say that ten
+// segments are lost, and that the disk has room for six. A repair that was all or nothing would fail every time.
 func (r *repair) hasEnough(h segment.Hole) bool {
 	if r.Room == nil || r.fetched == 0 {
 		return false
@@ -233,10 +240,11 @@ func (r *repair) hasEnough(h segment.Hole) bool {
 	return r.fetched+r.lastFetched > int64(r.p.Config().SegmentBytes) || r.Room(unwritten+r.lastFetched) != nil
 }
 
+// keepHole marks offsets that stay lost in the new segment. Unmarked, they would pass for a gap wherever the log is compacted.
 func (r *repair) keepHole(h segment.Hole) {
 	s := r.new.Current()
 	h.Pos = r.new.Pos()
-	h.End, r.holed = h.Pos, true
+	h.End, r.holeStays = h.Pos, true
 	holes := s.Holes()
 	if n := len(holes); n > 0 && holes[n-1].Pos == h.Pos {
 		h.From, holes = holes[n-1].From, holes[:n-1]

@@ -14,11 +14,14 @@ import (
 // correctFrom corrects what was derived without the damaged batches, or from a more compacted copy of them: the transaction
 // indexes and snapshots from a segment on, and the producers in memory. It stops at a later snapshot that agrees with the repaired log, or
 // at another hole, whose repair will go on from there. All of this is true of the damaged log too, so it precedes the swap (partition.P9).
+//
+// Say that a transaction began in the hole at 45, and has its ABORT at 150. An index that was rebuilt meanwhile lists it from its first good
+// batch at 60, or not at all. Once the hole is closed, consumers would take record 45 for committed.
 func (r *repair) correctFrom(ctx context.Context, base int64) error {
 	p := r.p
 	p.rebuilding.Lock()
 	defer p.rebuilding.Unlock()
-	for done := r.holed; !done; {
+	for done := r.holeStays; !done; {
 		s := p.log.From(base)[0]
 		saved, err := p.snapshots.at(base)
 		if err = errors.Join(err, ctx.Err()); err != nil {
@@ -67,7 +70,8 @@ func (r *repair) leavesTxnOpen() bool {
 	return false
 }
 
-// agreesWith reports whether a snapshot has the same open transactions as the repaired log, and knows every producer's last batch.
+// agreesWith reports whether a snapshot has the same open transactions as the repaired log, and knows every producer's last batch. It was then
+// taken before the damage, or the hole has made no difference to it, and all that was derived from it is right.
 func (r *repair) agreesWith(saved *producer.State) bool {
 	for inSnapshot := range saved.All() {
 		if own, ok := r.producers.Get(inSnapshot.ProducerID); inSnapshot.TxnFirstOffset >= 0 && (!ok || own.TxnFirstOffset < 0) {
@@ -98,7 +102,7 @@ func (r *repair) adoptProducersLocked() error {
 	}
 	p.producers.adopt(r.producers)
 	p.log.publishLocked(func(b *bounds) { p.setWatermarkLocked(b, b.HighWatermark) })
-	// Those of clean stops were taken from the producers in memory.
+	// The snapshots of clean stops were taken from the producers that are now replaced, and the next Open would bring those back.
 	for _, at := range p.snapshots.between(r.want.from+1, math.MaxInt64) {
 		if p.log.From(at)[0].Base() != at {
 			if err := p.snapshots.remove(at); err != nil {

@@ -63,7 +63,9 @@ func (r *repair) beginEarlier(base int64) error {
 	return r.new.Begin(base)
 }
 
-// sourceCheck verifies one answer of the source.
+// sourceCheck verifies one answer of the source. That replica may be damaged too, or have diverged, and after the swap nothing would tell
+// its batches from this log's own. So for a hole at 40 to 49, each batch must have the right checksum, lie within those offsets, follow the one
+// before it, and have the leader epoch that this log knows there.
 type sourceCheck struct {
 	*repair
 	// next is the offset that is due. A batch may begin below it, down to floor, only if it holds the log start.
@@ -74,9 +76,11 @@ type sourceCheck struct {
 
 func (r *repair) newSourceCheck(from int64, h segment.Hole) (*sourceCheck, error) {
 	c := &sourceCheck{repair: r, next: from, floor: from, limit: h.To, epochAfter: math.MaxInt32}
+	// Say that the log starts at 45, inside the batch of 40 to 49. That comes whole, so it may begin where the hole does. If nothing precedes it
+	// on the disk, it may begin anywhere; see beginEarlier.
 	if from <= r.p.LocalStart() && !r.repaired {
 		c.floor = h.From
-		if r.old.Base() == r.p.FirstSegmentBase() && r.new.Pos() == 0 && len(r.new.Segments()) == 1 && !r.holed {
+		if r.old.Base() == r.p.FirstSegmentBase() && r.new.Pos() == 0 && len(r.new.Segments()) == 1 && !r.holeStays {
 			c.floor = 0
 		}
 	}
@@ -127,7 +131,8 @@ func (c *sourceCheck) checkEpoch(b record.Batch) error {
 	return nil
 }
 
-// gap accepts that the source has no batch from the due offset to end, if compaction can explain it.
+// gap accepts that the source has no batch from the due offset to end, if compaction can explain it. Say that the topic was never
+// compacted, and that the source jumps from 39 to 50. It has lost those records too, and the gap would hide that while a third replica has them.
 func (c *sourceCheck) gap(end int64) error {
 	if end <= c.next {
 		return nil

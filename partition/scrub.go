@@ -27,7 +27,7 @@ type scrubPass struct {
 	indexes *segment.IndexCheck
 }
 
-// errNewHole ends a check that has met damage which the segment does not know yet.
+// errNewHole ends a check that has met damage which the segment does not know yet. Segment.Examine then records all its holes at once.
 var errNewHole = errors.New("a new hole")
 
 func stopAtNewHole(_ segment.Hole, known bool) error {
@@ -89,6 +89,7 @@ func (w *scrubPass) step(c *ScrubCursor, maxBytes int64, res *ScrubResult) (err 
 	}
 	sealed := w.s != p.log.Active() && x.End > w.s.Base() && p.log.From(x.End)[0].Base() == x.End
 	p.withEpochs()(&x)
+	// The page cache may still have a good copy of bytes that are bad on the disk.
 	f, err := w.s.OpenUncached()
 	if err != nil {
 		return err
@@ -112,7 +113,7 @@ func (w *scrubPass) step(c *ScrubCursor, maxBytes int64, res *ScrubResult) (err 
 		if p.Generation() != generation { // A truncation has kept the hole from being recorded.
 			return seglog.ErrChanged
 		}
-	case done && len(w.s.Holes()) == 0 && w.indexes.Wrong(w.checker.Pos()):
+	case done && len(w.s.Holes()) == 0 && w.indexes.Wrong(w.checker.Pos()): // With a hole, the indexes may know more than the batches.
 		w.s.SuspectIndex()
 	}
 	if err != nil {
@@ -151,7 +152,8 @@ func (w *scrubPass) finish() (rebuilt int, err error) {
 	defer p.manifest.update()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	// A pass that has skipped a part, or that a change has overtaken, proves nothing about the log as it is now.
+	// A pass that has skipped a part, or that a change has overtaken, proves nothing about the log as it is now. Say that it saw no gap below
+	// 500, and that compaction has removed offset 100 since. If gaps were no longer allowed there, that one would become a hole.
 	if !w.fromStart || w.edits != p.log.editCount() || p.holes.any() || p.Err() != nil {
 		return 0, nil
 	}
@@ -166,7 +168,8 @@ func (w *scrubPass) finish() (rebuilt int, err error) {
 	if p.GapsBelow() <= p.LogEndOffset() { // Otherwise it shows that the copy of a compacted log is unfinished.
 		p.holes.setGapsBelow(min(w.lastGap, p.GapsBelow()))
 	}
-	// The batches have other epochs than the record, and agree among themselves. So the record is wrong.
+	// Say that epoch 5 is on record from 110, and that the batches have epoch 4 up to 149. They agree among themselves, or one of them would be
+	// a hole. So the record is wrong, and a follower would truncate by it. The points have the same epochs, and go too.
 	if _, some := w.epochs.First(); w.epochsDiffer && some {
 		if err := p.points.discardLocked(everywhere); err != nil {
 			return 0, p.log.ioFailed(err)

@@ -49,7 +49,7 @@ func (c *change) dropBelowStarts() error {
 	if to := c.logStart; to > p.LogStartOffset() {
 		p.manifest.setDeletedBelow(to)
 		p.mu.Lock()
-		p.log.publishLocked(func(b *bounds) {
+		p.log.publishLocked(func(b *bounds) { // The start may pass an open transaction; see producerState.lastStable.
 			b.LogStart, b.LastStable, b.HighWatermark = to, max(to, b.LastStable), max(to, b.HighWatermark)
 		})
 		p.log.markDirtyLocked()

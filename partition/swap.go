@@ -11,6 +11,10 @@ import (
 
 // swap replaces consecutive sealed segments, provided that the log still has them and is of that generation. The new ones were written
 // without a lock: by compaction, a repair, an erasure, or a cut of the first segment.
+//
+// Say that compaction has rewritten offsets 0 to 999, and that the log was truncated to 900 meanwhile and has grown to 1100. The new
+// segments would put the truncated records in the place of the new ones, and may lack k=old because of a k=new at 950 that is gone. The log
+// end does not show that, but the generation does. So installSegments fails with seglog.ErrChanged, and the old segments stay.
 type swap struct {
 	generation uint64
 	old, new   []*segment.Segment

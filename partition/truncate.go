@@ -73,8 +73,9 @@ func (c *change) truncateLocked(to int64) error {
 	return nil
 }
 
-// cutLocked makes each step durable before an append can use those offsets again. If a crash comes in between, Open drops the snapshots
-// and epochs above the log end.
+// cutLocked makes each step durable before an append can use those offsets again. The segments go first. A crash in between leaves a log that
+// ends anywhere from 120 to 200, and Open drops the snapshots and epochs above that end. If the epoch went first, a crash could leave the
+// records from 150 on without it.
 func (c *change) cutLocked(to int64) error {
 	p := c.p
 	last := p.log.From(max(0, to-1))[0]

@@ -30,7 +30,7 @@
 //
 // The rest can be read as it is needed:
 //
-//	the interfaces         follower.go, abilities.go; partial.go fills in what a program leaves out
+//	the interfaces         follower.go, abilities.go; partial.go is only for programs of earlier releases
 //	who fetches what       fetchers.go, changes.go; jobs.go for detached partitions; leader.go for requests other than Fetch
 //	speed                  pace.go, lanes.go, window.go, deadline.go
 //	compacted topics       epochs.go

@@ -18,7 +18,7 @@ import (
 type fetcher struct {
 	m      *Fetchers
 	leader int32
-	peer   Peer
+	peer   Link
 	log    *zap.Logger
 
 	// parts has all partitions. The lists have those that need something, so that an idle one costs nothing in a round.
@@ -58,7 +58,7 @@ const linesPerSecond = 5
 
 func newFetcher(m *Fetchers, id fetcherID) *fetcher {
 	f := &fetcher{
-		m: m, leader: id.leader, peer: m.o.Peers.Peer(id.leader), parts: map[Key]*followed{}, lane: lane{bulk: id.bulk},
+		m: m, leader: id.leader, peer: m.o.Link(id.leader), parts: map[Key]*followed{}, lane: lane{bulk: id.bulk},
 		hint: loop.NewHint(), done: make(chan struct{}),
 		log: logging.Limit(m.o.Logger, time.Second, linesPerSecond).With(zap.Int32("leader", id.leader), zap.Uint32("fetcher", id.number)),
 	}
@@ -95,7 +95,7 @@ func (f *fetcher) run(ctx context.Context, replaced []chan struct{}) {
 
 		if len(f.active) == 0 {
 			f.m.failing.End(f)
-			releaseAnswer(f.peer) // The last response of a catch-up can have megabytes.
+			f.peer.ReleaseAnswer() // The last response of a catch-up can have megabytes.
 			f.m.loops.Sleep(ctx, f.nextWake(now), f.hint)
 			continue
 		}

@@ -31,6 +31,13 @@ type Peer interface {
 	Close()
 }
 
+// Link is a Peer that keeps the memory of its last answer for the next one.
+type Link interface {
+	Peer
+	// ReleaseAnswer frees that memory, and makes the answer invalid.
+	ReleaseAnswer()
+}
+
 // Options are the dependencies of Fetchers. All are required unless noted.
 type Options struct {
 	NodeID int32
@@ -40,6 +47,8 @@ type Options struct {
 	Config func() *config.Replication
 	Peers  Peers
 	Logger *zap.Logger
+	// Link returns a new connection for a fetcher, which keeps it while it is idle. If it is nil, those come from Peers too.
+	Link func(broker int32) Link
 	// Truncated is called after logs were truncated and before the next append, so that the owner can correct its saved recovery points. It
 	// may block.
 	Truncated func()
@@ -99,6 +108,7 @@ func (p fetcherID) compare(q fetcherID) int {
 
 // New returns Fetchers without partitions.
 func New(o Options) *Fetchers {
+	o.complete()
 	f := &Fetchers{o: o, loops: loop.Group{Scheduler: o.Scheduler}}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
 	f.mu.fetchers, f.mu.assignments = map[fetcherID]*fetcher{}, map[Key]*Assignment{}

@@ -8,8 +8,20 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-// A program may leave out Assignment.Abilities and Assignment.Resumable, and implement some of the optional interfaces instead, as earlier
-// releases have documented. This file finds those, and fills in the rest, so that no other file has to ask what a replica can do.
+// A program that was written for an earlier release leaves out Options.Link, Assignment.Abilities and Assignment.Resumable, and may implement
+// optional interfaces instead. This file finds those, and fills in the rest, so that no other file has to ask what a replica or a connection
+// can do. The broker passes all three, and uses nothing here.
+
+// complete fills in what the options leave out.
+func (o *Options) complete() {
+	if o.Link != nil {
+		return
+	}
+	o.Link = func(broker int32) Link {
+		p := o.Peers.Peer(broker)
+		return orElse[Link](p, plainLink{p})
+	}
+}
 
 // complete fills in what an assignment leaves out.
 func (f *Fetchers) complete(a *Assignment) {
@@ -93,9 +105,7 @@ func (forgetful) SaveValues([]record.Batch) (string, error) { return "", nil }
 func (forgetful) IncarnationOn(int32) int64                 { return 0 }
 func (forgetful) ReportComparison(_, _ int64, _ bool)       {}
 
-// releaseAnswer frees the memory of the last response, if the Peer keeps it.
-func releaseAnswer(p Peer) {
-	if link, ok := p.(interface{ ReleaseAnswer() }); ok {
-		link.ReleaseAnswer()
-	}
-}
+// plainLink is the Link for a Peer that is none.
+type plainLink struct{ Peer }
+
+func (plainLink) ReleaseAnswer() {}

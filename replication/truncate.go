@@ -19,7 +19,7 @@ import (
 //	leader     epoch 0: 0 ... 99   epoch 1: 100 ... 149  answers that epoch 0 ends at 100
 //
 // The follower cuts its log to 100 and asks again. If it went by offsets alone, it would keep twenty records that no other replica has, and
-// lack twenty that were acknowledged.
+// lack twenty that were acknowledged. For the same reason, the leader counts only the second request as an acknowledgment (isr.Fetch).
 
 // truncateDiverged cuts the log to the end of the last epoch that it may share with the leader. That can take several rounds, as in
 // testdata/stories/divergence-twice.txt. The rest of the answer is ignored: its high watermark is not about this log's records.

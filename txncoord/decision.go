@@ -82,6 +82,9 @@ func (s *Shard) Complete(now time.Time, id string, p coordinator.Producer) coord
 // timedOut aborts a transaction that was open for too long, because read_committed consumers cannot read past its first record. The time
 // counts from its first partition, and a new coordinator does not restart it. The log may refuse the decision, so the timer stays armed
 // until the decision is replayed.
+//
+// The timer is an operation like any other, so if it meets a commit, the first of the two to run decides. After the commit, there is nothing
+// open to abort. After the timer, the commit has an old epoch, and ends with PRODUCER_FENCED in every transaction version.
 func (s *Shard) timedOut(now time.Time, e *entry) coordinator.Result {
 	if e.state != Ongoing {
 		return soft()
@@ -108,7 +111,8 @@ func (s *Shard) fence(now time.Time, e *entry) coordinator.Result {
 
 // Loaded implements coordinator.Shard. It resumes the transactions that an earlier coordinator has decided but not completed (txncoord.T5).
 // The log does not say which markers were written, so all are sent again. A second marker ends nothing, because the id has begun no other
-// transaction. The load may have read decisions that are not committed yet, so the markers wait for that as in decide.
+// transaction. The load may have read decisions that are not committed yet, so the markers wait for that as in decide. doc.go says
+// what stops those that the earlier coordinator still has on their way.
 func (s *Shard) Loaded(now time.Time) coordinator.Result {
 	s.timers.Set(&s.expiry, now.Add(s.o.Config.ExpireInterval))
 	left := map[string]coordinator.Producer{}

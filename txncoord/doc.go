@@ -16,9 +16,17 @@
 //	  |                              +------------------------ partitions join ----------------------------------------+
 //	  +--------------------------------------- InitProducerId ----------------------------------------------------------+
 //
-// In transaction version 2 (KIP-890), the epoch also grows with every transaction, so a late request cannot affect the next one. Older
-// clients keep their epoch, so the receiving broker has to refuse a late marker itself (internal/broker/markers.go).
 // Kafka's state PrepareEpochFence is never written: one record both fences the producer and decides to abort.
+//
+// # Late markers
+//
+// A marker ends whatever its producer has open in a partition, so a late one could end the next transaction. Three things refuse it:
+//
+//   - In transaction version 2 (KIP-890), the producer's epoch grows with every transaction, and a partition refuses a lower one.
+//   - A marker has the coordinator epoch, which is the leader epoch of the coordinator's log. A new coordinator sends all markers again, and
+//     a partition that has one of those refuses the former coordinator's (partition/producer).
+//   - Before version 2, neither epoch exposes a request that the same coordinator has given up and repeated. So those requests are numbered
+//     (internal/broker/markers.go).
 //
 // # Reading the code
 //

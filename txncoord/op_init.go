@@ -29,7 +29,8 @@ type initRequest struct {
 }
 
 // initProducer returns the id and epoch that a client goes on with. fresh is an unused producer id, or NoProducerID.
-// If it has to abort a transaction first, it returns nobody, and the caller repeats it.
+// If it has to abort a transaction first, it returns nobody, and the caller repeats it. So a new client that finds 7/5 open gets 7/7, because
+// the markers take epoch 6. If those take longer than completionWait, it gets CONCURRENT_TRANSACTIONS, and asks again.
 func (s *Shard) initProducer(now time.Time, req *initRequest, fresh int64) (coordinator.Result, coordinator.Producer, error) {
 	e, recovers := s.ids[req.id], req.expected != nil
 	switch {

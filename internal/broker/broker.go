@@ -50,7 +50,7 @@ type Options struct {
 	Files      *segment.Cache
 	Controller registration.Controller
 	// Peers reaches the other brokers; nil when there are none, and then nothing is replicated.
-	Peers replication.Peers
+	Peers Peers
 	// Transactions may be nil. Transactional batches are then accepted without verification.
 	Transactions Transactions
 	// AskGroups asks the coordinators on a broker how far groups have read. Only topics that wait for groups need it.
@@ -192,7 +192,7 @@ func New(o Options) (*Broker, error) {
 		b.fetchers = replication.New(replication.Options{
 			NodeID: o.NodeID, Epoch: b.Epoch, Config: func() *config.Replication { return &b.Config().Replication },
 			Peers: o.Peers, Logger: o.Logger.Named("replication"), Truncated: b.store.Checkpoint, Scheduler: o.Scheduler,
-			CommittedTruncated: b.truncationReporter(), ExtendedSessions: b.hasExtendedSessions,
+			CommittedTruncated: b.truncationReporter(), ExtendedSessions: b.hasExtendedSessions, Link: o.Peers.Link,
 		})
 	}
 	return b, nil

@@ -327,14 +327,16 @@ type peersFrom struct {
 	id int32
 }
 
-func (f peersFrom) Peer(broker int32) replication.Peer { return peerFrom{f, broker} }
+func (f peersFrom) Peer(broker int32) replication.Peer { return f.Link(broker) }
+func (f peersFrom) Link(broker int32) replication.Link { return peerFrom{f, broker} }
 
 type peerFrom struct {
 	peersFrom
 	broker int32
 }
 
-func (peerFrom) Close() {}
+func (peerFrom) Close()         {}
+func (peerFrom) ReleaseAnswer() {}
 
 func (f peerFrom) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	n := f.c.nodes[f.broker]

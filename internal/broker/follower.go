@@ -52,6 +52,13 @@ func (b *Broker) unfollow(rs []*replica) {
 	b.fetchers.Change(keys, nil)
 }
 
+// Peers opens connections to other brokers.
+type Peers interface {
+	replication.Peers
+	// Link implements replication.Options.Link.
+	Link(broker int32) replication.Link
+}
+
 // hasExtendedSessions implements replication.Options.ExtendedSessions.
 func (b *Broker) hasExtendedSessions(leader int32) bool {
 	img := b.newest.Load()

@@ -31,7 +31,8 @@ type follower struct {
 }
 
 // Fetch is a follower's request for the records from Offset on, which implies that it has all earlier ones. The request must have passed
-// the leader epoch check and must not diverge.
+// the leader epoch check and must not diverge. A follower that asks for 120, and has other records than the leader from 110 on, would
+// otherwise acknowledge ten records that it has never seen.
 type Fetch struct {
 	Replica     int32
 	Incarnation int64

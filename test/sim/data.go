@@ -212,7 +212,8 @@ func (v view) Forward(ctx context.Context, _ api.Caller, req kmsg.Request) (kmsg
 // toPeers is how a broker reaches the others.
 type toPeers struct{ l *life }
 
-func (t toPeers) Peer(to int32) replication.Peer { return toPeer{t.l, to} }
+func (t toPeers) Peer(to int32) replication.Peer { return t.Link(to) }
+func (t toPeers) Link(to int32) replication.Link { return toPeer{t.l, to} }
 
 func (t toPeers) Do(ctx context.Context, to int32, req kmsg.Request) (kmsg.Response, error) {
 	return t.Peer(to).Do(ctx, req)
@@ -227,4 +228,5 @@ func (t toPeer) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
 	return t.l.do(ctx, t.to, requestTimeout, req)
 }
 
-func (toPeer) Close() {}
+func (toPeer) Close()         {}
+func (toPeer) ReleaseAnswer() {}

@@ -127,7 +127,10 @@ func (l *Links) BrokerAddress(id int32) (string, error) {
 }
 
 // Peer implements replication.Peers.
-func (l *Links) Peer(id int32) replication.Peer {
+func (l *Links) Peer(id int32) replication.Peer { return l.Link(id) }
+
+// Link implements broker.Peers.
+func (l *Links) Link(id int32) replication.Link {
 	return peer.NewLink(l.ToBrokers(), func() (string, error) { return l.BrokerAddress(id) }).Expect(id)
 }
 

@@ -71,7 +71,7 @@ func printPageOrMatches(c *cobra.Command, pages []page, words string) error {
 	}
 	if looksLikePage(pages, name) {
 		return fmt.Errorf("there is no page %q; kbroker docs lists the pages, but those under 'Internals', the changelog, "+
-			"the alerts and the dashboard come only with the source and the packages", name)
+			"the reports of tests, the alerts and the dashboard come only with the source and the packages", name)
 	}
 	return printMatches(c, pages, words, false)
 }

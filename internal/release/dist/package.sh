@@ -119,6 +119,10 @@ mkdir "$work/doc" "$work/scripts"
 "$native" kafka-scripts link "$work/scripts" >/dev/null
 cp -R LICENSE README.md CHANGELOG.md docs "$work/doc"
 rm "$work/doc/docs/doc.go"
+# The manual links to reports, formats and stories that are kept beside their code. The other links that match are within docs.
+grep -rohE '\]\((\.\./)+[a-z][^)#]*\.(md|txt)' docs | sed -E 's|^\]\((\.\./)+||' | sort -u | while read -r file; do
+  if [ -f "$file" ]; then install -D -m 644 "$file" "$work/doc/$file"; fi
+done
 third_party_licenses >"$work/doc/THIRD-PARTY-LICENSES"
 
 for target; do

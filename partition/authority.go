@@ -18,7 +18,7 @@ import (
 // records of a topic whose policy is still delete.
 //
 // Say that the high watermark is 150, and that a follower has to truncate to 120 because its leader lacks the rest. It cannot follow without
-// that. So a truncation or a restart goes ahead without authority, once Options.SetAside has durably saved the records from 120 on.
+// that. So a log is truncated or starts over without authority, once Options.SetAside has durably saved the records from 120 on.
 func (c *change) authorize(by removal.Authority) error {
 	p := c.p
 	o, policy := p.Offsets(), policyOf(p.Config())

@@ -33,7 +33,7 @@ func (p *Partition) beginCloseLocked() {
 	}
 	c := &closing{err: p.Err()}
 	p.closing = c
-	if c.err != nil { // An offline log writes nothing more, and its next Open has to scan.
+	if c.err != nil { // An offline log writes nothing more, and Close returns the reason.
 		return
 	}
 	p.upkeep.remove(p.upkeep.takeAllLocked())
@@ -64,7 +64,8 @@ func (p *Partition) writeLastLocked() error {
 	return nil
 }
 
-// Close flushes the log and saves the producers, so that the next Open need not scan. No call may follow.
+// Close flushes the log and saves the producers, so that the next Open need not scan. No call may follow. A log that is offline, as after a
+// failed sync, only returns that error. After any error, the next Open must not be given Options.CleanShutdown.
 func (p *Partition) Close() error {
 	p.changing.Lock()
 	defer p.changing.Unlock()

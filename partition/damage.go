@@ -22,7 +22,8 @@ type Damage struct {
 	Unreadable bool
 }
 
-// DamageError is the error of a read that has reached damage. It is a CORRUPT_MESSAGE.
+// DamageError is the error of a read that has reached damage. It is a CORRUPT_MESSAGE. That ends most consumers, so the broker
+// answers KAFKA_STORAGE_ERROR instead while another replica may still have the records.
 type DamageError struct{ Damage }
 
 // Error names the offsets, the file and the cause.

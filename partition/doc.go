@@ -15,10 +15,20 @@
 //
 //	torn tail  unsynced bytes that a power failure has spoiled   Open cuts them off
 //	gap        offsets that compaction has removed               reads skip them
-//	hole       any other missing offsets (Damage)                reads stop there, until Repair fills it
+//	hole       any other missing offsets (Damage)                a read there fails, until Repair fills it
 //
-// A manifest states what the log must hold. A change first takes back, durably, every statement that it is going to make false: in the
-// manifest, the journal and the durable point. Only then does it touch a segment. A statement is added only after the sync that makes it true.
+// The log manifest states what the log must hold. Here it is just called the manifest; the one in a bucket is the tier's. A change first
+// takes back, durably, every statement that it is going to make false: in the manifest, the journal and the durable point. Only then does
+// it touch a segment. A statement is added only after the sync that makes it true.
+//
+// # What the caller saves
+//
+// As in Kafka, some state is kept once for a whole log directory. The caller saves it, and passes it to Open in Options. In the broker that
+// is internal/broker/logstore.
+//
+//	the recovery point  After a truncation, before the next append. Otherwise Open would take new records for synced, and not scan them.
+//	the log start       Before it answers DeleteRecords. Otherwise a crash brings back the deleted records of a segment that stays.
+//	a clean stop        Only if Close has returned nil. A log that is offline, as after a failed sync, may look clean to Open.
 //
 // # Reading the code
 //
@@ -32,11 +42,12 @@
 //	read.go              a read meets a bound, a gap or a hole      read_view.go if the log changes during or after it
 //	follow.go            a follower copies batches, also with gaps  epochs_copy.go
 //	commit.go            records leave the log, in any way          authority.go, and then one of the next four
-//	  truncate.go        the end is cut                             restart.go if nothing stays
+//	  truncate.go        the end is cut                             restart.go if the log has to start over
 //	  starts.go          the log start moves                        retention.go decides where to; retention_cut.go on a full disk
 //	  swap.go            compaction replaces segments               erasure_pass.go erases single records that way
 //	  download.go        records come back from tiered storage      tier.go drops them, export.go uploads them
-//	open.go, close.go    the log starts or stops                    recover.go after a crash, manifest_open.go for lost files,
+//	open.go, close.go    the log is opened or closed                recover.go after a crash, manifest_open.go for lost segments,
+//	                                                                epochs_check.go for a lost or wrong epoch file,
 //	                                                                manifest_backups.go for files that were copied in
 //	repair.go            another replica fills a hole               scrub.go finds holes, lostmarkers.go gives them up
 //
@@ -63,8 +74,8 @@
 // The order is Partition.rebuilding, Partition.changing, Partition.mu, and last the locks inside snapshotFiles, pointFile and Unverified.
 // An append needs only mu, and an ordinary read no lock. Partition says what each of its locks guards.
 //
-// Slow work, such as a compaction, a repair or a flush, lets other changes go on. It first notes the generation of the log, which every
-// truncation and restart raises, and its result counts only if that is still the same at the end.
+// Slow work, such as a compaction, a repair or a flush, lets other changes go on. It first notes the generation of the log, which rises
+// whenever the log is truncated or starts over. Its result counts only if that is still the same at the end.
 //
 // # Rules
 //
@@ -80,7 +91,7 @@
 //	partition.P8   manifest.go        The manifest never claims more than the files hold.
 //	partition.P9   history.go         Nobody relies on the outcome of a transaction that is open at a hole.
 //	partition.P10  log_tiermark.go    The starts of a tiered log are durable before they move.
-//	partition.P11  restart.go         The restart of a tiered log is atomic.
+//	partition.P11  restart.go         A tiered log starts over atomically.
 //	partition.P12  commit.go          Records leave only through commit, and committed ones with an authority or a saved copy.
 //	partition.P13  log_files.go       An abandoned log cannot touch its folder.
 //	partition.P14  synced_journal.go  Segments that the journal names only grow or are deleted.

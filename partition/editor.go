@@ -29,15 +29,15 @@ func (p *Partition) unstated() editor {
 }
 
 // Truncate removes everything from an offset on, durably, and forgets what the producers did there. All bounds become at
-// most the new end.
+// most the new end. A caller that has saved a higher RecoveryPoint must save it again before the next append.
 func (p *Partition) Truncate(to int64) error { return p.unstated().Truncate(to) }
 
-// TruncateFullyAndStartAt drops the whole log and restarts at an offset.
+// TruncateFullyAndStartAt drops the whole log and starts over at an offset.
 func (p *Partition) TruncateFullyAndStartAt(offset int64) error {
 	return p.unstated().TruncateFullyAndStartAt(offset)
 }
 
-// RestartAt durably drops the whole log and begins it again at a StartPoint.
+// RestartAt durably drops the whole log and starts over at a StartPoint.
 func (p *Partition) RestartAt(start StartPoint) error { return p.unstated().RestartAt(start) }
 
 // SetLogStartOffset moves the log start up, to at most the high watermark, and drops the segments that lie below it whole.

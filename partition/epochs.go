@@ -104,7 +104,7 @@ func (e *leaderEpochs) splice(part epoch.Cache, end int64) {
 	e.unsaved = true
 }
 
-// resetDurably is for a log that begins again at end, and whose records from logStart up to there are in the tier.
+// resetDurably is for a log that starts over at end, and whose records from logStart up to there are in the tier.
 func (e *leaderEpochs) resetDurably(entries []epoch.Entry, logStart, end int64) error {
 	e.cache.Clear()
 	for _, entry := range entries {

@@ -13,7 +13,8 @@ import (
 
 // The epoch file has no checksum. Say that a flipped bit moves the start of epoch 5 from offset 150 to 110. At its first fetch, a follower
 // would find that it differs from the leader, and truncate committed records. That cannot wait for a scrub. So Open takes the epochs from
-// the manifest as far as that has them, and compares the later ones with the batches.
+// the manifest as far as that has them, and compares the later ones with the batches. If the file is lost or garbled, it reads those from
+// the batches, and all of them if there is no manifest either. That costs only time.
 
 // load reads the epochs, and reports whether their file is unreadable or contradicts the manifest. m may be nil.
 func (e *leaderEpochs) load(m *manifest, hasFile bool, recoveryPoint int64) (fileIsWrong bool, err error) {

@@ -12,9 +12,9 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-// AppendAsFollower appends the leader's batches unchanged and returns their offsets. Offsets must increase and may have the
-// gaps that LimitGaps allows. A partial batch at the end is ignored. The append stops at a batch with an epoch above leaderEpoch:
-// the sender had lost that leadership when it read the batch, and may have truncated below this log's end. A wrong checksum,
+// AppendAsFollower appends the leader's batches unchanged and returns their offsets. Offsets must increase, and may have any
+// gap that LimitGaps has not ruled out. A partial batch at the end is ignored. The append stops at a batch with an epoch above
+// leaderEpoch: the sender had lost that leadership when it read the batch, and may have truncated below this log's end. A wrong checksum,
 // offset or epoch is a *RefusedError; the batches before it are appended.
 func (p *Partition) AppendAsFollower(recs []byte, leaderEpoch int32) (AppendResult, error) {
 	return p.unstated().AppendCopied(recs, leaderEpoch, nil)
@@ -167,7 +167,8 @@ func (c *chunk) appendLocked(r *run) error {
 // allowGapsLocked accepts the gaps of a run as far as the source may be compacted. Say that the log ends at 100, and the run begins at 200.
 // If the source is compacted only below 50, it has lost those records, and a follower that took the gap would copy the loss. If it is
 // compacted below 500, the manifest must say so before the write, or after a crash the gap would be a hole. That costs syncs, so it allows
-// all gaps below 500 at once.
+// all gaps below 500 at once. The caller says through LimitGaps how far the source is compacted; a follower's rule is in
+// replication/check.go.
 func (c *chunk) allowGapsLocked(r *run) error {
 	p, limit := c.p, c.p.holes.gapLimit()
 	hasGap := r.gapless > p.LogEndOffset()

@@ -11,8 +11,8 @@ import (
 // holeTracker tells holes from gaps. Both are offsets without records: compaction has made a gap, and damage has made a hole.
 //
 // Say that a log jumps from offset 99 to 200, and that compaction has touched only what lies below 50. Then 100 to 199 are a hole. A hole
-// moves no bound and takes nothing offline, but no read passes it (partition.P6). If it counted as a gap, consumers would skip those records
-// without an error, and no replica would be asked for them.
+// moves no bound and takes nothing offline (partition.P6). A read from 50 ends at 99, one from 150 gets a *DamageError, and one from 250
+// works. If it counted as a gap, consumers would skip those records without an error, and no replica would be asked for them.
 //
 // Each segment keeps its own holes, and finds them in the middle of any read. So nothing here takes a lock.
 type holeTracker struct {

@@ -13,9 +13,9 @@ import (
 	"github.com/kbroker/kbroker/partition/segment"
 )
 
-// Open loads a log. After a clean stop it reads only the tail. Otherwise it scans from the durable point or the recovery point,
-// truncates a torn tail, and rebuilds indexes and producer state (partition.P6). Other damage becomes Partition.Damage, and
-// never moves the log start or the log end. Cancelling ctx ends the scan.
+// Open loads a log. After a clean stop it reads only the tail. Otherwise it scans from the start of the segment that has the recovery
+// point, but skips what a durable point covers. It truncates a torn tail, and rebuilds indexes and producer state (partition.P6). Other
+// damage becomes Partition.Damage, and never moves the log start or the log end. Cancelling ctx ends the scan.
 func Open(ctx context.Context, o Options) (*Partition, error) {
 	if o.FS == nil {
 		o.FS = vfs.OS{}
@@ -204,7 +204,7 @@ func (o *opener) findEnd(ctx context.Context) (end, replayedFrom int64, err erro
 		return end, replayedFrom, err
 	}
 	// DeleteRecords syncs no record. Say that it has moved the log start to 150, and that only the offsets below 120 have survived. All of
-	// those are deleted, so the log begins again at 150.
+	// those are deleted, so the log starts over at 150.
 	if err := errors.Join(p.points.discardLocked(everywhere), p.manifest.remove()); err != nil {
 		return 0, 0, err
 	}

@@ -45,8 +45,8 @@ type Partition struct {
 	// mu is held for each append, each move of the bounds, and each rename of a segment. A method whose name ends in Locked needs it.
 	//
 	// The everyday work never holds it across a sync: an append, a roll, a flush, retention and a swap. Rare changes do, and appends wait for
-	// them: a truncation, a restart, a lowered log start, a download, a gap that a follower has to prepare for, the correction of indexes,
-	// producers or epochs, the first manifest of a damaged log, and Close.
+	// them: a truncation, starting over, a lowered log start, a download, a gap that a follower has to prepare for, the correction of
+	// indexes, producers or epochs, the first manifest of a damaged log, and Close.
 	mu sync.Mutex
 	// closing is nil before BeginClose. It and closed need mu.
 	closing *closing

@@ -237,7 +237,7 @@ func (ps *producerState) correctForCompaction(limit, end int64) error {
 
 func (ps *producerState) correctOpenTxns() error { return ps.history.correctOpenTxns(&ps.state) }
 
-// clear and loadSnapshot are for a log that begins again.
+// clear and loadSnapshot are for a log that starts over.
 func (ps *producerState) clear() {
 	ps.state.Reset()
 	ps.expiredEnd.Store(0)

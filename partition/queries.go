@@ -53,7 +53,7 @@ func (p *Partition) NextSegment(offset int64) (base int64, ok bool) { return p.l
 // Segments returns the segments of the log in order, the active one last, for a cleaner. The list must not be changed.
 func (p *Partition) Segments() []*segment.Segment { return p.log.Segments() }
 
-// Generation changes whenever records are cut off the end of the log or the log restarts.
+// Generation changes whenever records are cut off the end of the log or the log starts over.
 func (p *Partition) Generation() uint64 { return p.log.Generation() }
 
 // Size is the number of bytes of the log.

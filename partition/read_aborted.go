@@ -8,8 +8,9 @@ import (
 	"github.com/kbroker/kbroker/partition/segment"
 )
 
-// aborted collects the aborted transactions that overlap the read. Each is listed in the segment that has its marker, which may be much
-// later. So the search goes on until an entry shows that no transaction below the end of the read was still open.
+// aborted collects the aborted transactions that overlap the read. Their records are sent like all others, and the consumer drops them by
+// this list. Each is in the transaction index of the segment that has its marker, which may be much later. So the search goes on until an
+// entry shows that no transaction below the end of the read was still open.
 func (v *view) aborted(segs []*segment.Segment, pos, end, upper, from int64, res *ReadResult) error {
 	first, bounded := segs[0], pos >= end
 	for more := true; more; segs = segs[1:] {

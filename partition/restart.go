@@ -24,7 +24,7 @@ type StartPoint struct {
 	Snapshot []byte
 }
 
-// restartPlan makes the restart of a tiered log atomic (partition.P11). Say that a follower begins again at offset 500, where the tier ends.
+// restartPlan lets a tiered log start over atomically (partition.P11). Say that a follower starts over at offset 500, where the tier ends.
 // If a crash left the empty segment 500 without its snapshot, the log would never learn of a transaction that is open since 490. So the plan
 // is written first. Its steps can be repeated, and Open completes one that a crash has interrupted.
 type restartPlan struct {

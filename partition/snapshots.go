@@ -22,7 +22,12 @@ const (
 
 // snapshotFiles owns the snapshots of the producers. There is one at the base of each segment, and one from each of the last clean stops.
 // They spare a replay, and they outlive the batches: after retention has deleted offsets 0 to 99, only the snapshot at 100 can recognize a
-// retry of batch 99. Its lock guards only the list, and is never held across I/O.
+// retry of batch 99.
+//
+// If the snapshot at 200 fails its checksum, Open removes it and replays from the one at 100, or else from the first segment
+// (producerState.loadNewest). With wrong producers, or none, it would append retries twice and let consumers read open transactions.
+//
+// The lock guards only the list, and is never held across I/O.
 type snapshotFiles struct {
 	log     *localLog
 	mu      sync.Mutex

@@ -37,7 +37,8 @@ func (c *change) raiseStart(to int64) {
 // 100 and 200, and that the log start moves to 150. Segment 0 goes, and offsets 100 to 149 stay in their file, where no read reaches them.
 //
 // The order is the tier mark, the manifest, and then the segments. After a crash at any step, Open finds at least the segments that the
-// other two claim. If no segment goes and there is no tier, nothing is written: the caller's checkpoint of the log start makes it durable.
+// other two claim. If no segment goes and there is no tier, nothing is written. A crash then brings those records back, unless the caller
+// has saved the log start, as the broker does before it answers DeleteRecords.
 func (c *change) dropBelowStarts() error {
 	p := c.p
 	old, wasTiered := p.TierMark()

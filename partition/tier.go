@@ -43,7 +43,7 @@ func (p *Partition) RaiseFetchFloor(offset int64) error {
 	})
 }
 
-// NoteTier durably records that a tier holds the log up to end, according to a generation of its manifest. From then on
+// NoteTier durably records that a tier holds the log up to end, according to a generation of the tier's manifest. From then on
 // older versions refuse the log, because they would take its first segment for the log start.
 func (p *Partition) NoteTier(tier model.UUID, generation, end int64) error {
 	return p.commit(removal.None(), func(c *change) error {

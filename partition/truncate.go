@@ -27,7 +27,7 @@ func (p editor) TruncateUnlessCompacted(to, cleanUpTo int64) error {
 	})
 }
 
-// endAt describes a truncation. One that leaves nothing of the disk is a restart (restart.go).
+// endAt describes a truncation. If it leaves nothing of the disk, the log starts over (restart.go).
 func (c *change) endAt(to int64) {
 	switch {
 	case to < c.logStart:

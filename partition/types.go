@@ -26,7 +26,7 @@ type Options struct {
 	// RecoveryPoint, LogStartOffset and HighWatermark come from the checkpoints of the log directory. They are clamped to
 	// the log.
 	RecoveryPoint, LogStartOffset, HighWatermark int64
-	// CleanShutdown is set if the log was closed cleanly and needs no scan.
+	// CleanShutdown is set if the last Close has returned nil, so that the log needs no scan. Open relies on the caller for that.
 	CleanShutdown bool
 	// AfterKafka is set if Apache Kafka has written the log last. It syncs a rolled segment in the background, so after an unclean
 	// stop every segment from the recovery point on may be torn.

@@ -29,7 +29,7 @@ type LogOwner interface {
 	// HeardLogStart passes on the log start of each response. It is negative while the leader doubts its own. The owner may lower the
 	// start of the log.
 	HeardLogStart(leaders int64) error
-	// DoubtLogStart precedes a restart of the log at the leader's first offset, unless the leader has confirmed that
+	// DoubtLogStart is called before the log starts over at the leader's first offset, unless the leader has confirmed that
 	// offset. HeardLogStart confirms it later.
 	DoubtLogStart(offset int64)
 
@@ -43,6 +43,10 @@ type LogOwner interface {
 
 // Admitter is a Follower that may refuse records, for example to keep a reserve on its disk. A follower that refuses them
 // still adopts the leader's log start, because that is how DeleteRecords frees its disk.
+//
+// The leader is not told. It sees only fetches for the same offset, so writes wait until the follower is late and leaves the ISR (isr.R6).
+// With a full disk that ends sooner: the broker reports it to the controller, which takes the replica out of the ISR if
+// min.insync.replicas working ones remain. It then stays out while its broker is impaired (isr.R13).
 type Admitter interface {
 	// AdmitAppend returns an error if n bytes must not be appended now. The partition is fetched again after a pause.
 	AdmitAppend(n int) error
@@ -60,8 +64,8 @@ type NewReplica interface {
 	AwaitsFirstSync() bool
 }
 
-// RestartObserver is a Follower that wants to know of restarts at the end of a tier.
+// RestartObserver is a Follower that wants to know when its log starts over at the end of a tier.
 type RestartObserver interface {
-	// Restarted reports an attempt that has restarted the log, or that has failed.
+	// Restarted reports that the log has started over, or that the attempt has failed.
 	Restarted(err error)
 }

@@ -16,7 +16,7 @@ import (
 
 // A follower cannot tell whether a bad response comes from the leader's disk, from the network or from its own state. The leader has not
 // noticed either, because it sends records without reading them. So the follower keeps its log, pauses, and asks the leader to verify its own
-// log at that place (replication.F11). A damaged leader then repairs itself or gives way. The verdict of an intact one is remembered in
+// log at that place (replication.F11). A damaged leader then repairs itself or resigns. The verdict of an intact one is remembered in
 // leaderChecks, and takes effect when the same response comes again after the pause.
 //
 // Apache Kafka and early releases take the question for an ordinary Fetch. Their answer counts as intact, but not as verified.

@@ -2,6 +2,8 @@
 // they return, and truncates what a leader does not have. internal/broker says which replica follows whom, and answers the requests on the
 // other side, with replication/isr. It is not meant for other programs, because it needs the rest of kbroker's broker.
 //
+// Who is in the ISR is not decided here. replication/isr has the leader's rules for that, and Admitter says what a full disk leads to.
+//
 // # A request is an acknowledgment
 //
 // A Fetch for offset 100 tells the leader that this replica has everything below 100. The leader may then acknowledge those records to
@@ -22,7 +24,7 @@
 //	response.go  the path of a response, and the append
 //	outcome.go   what becomes of a partition after that, and its backoff
 //	truncate.go  a log that has diverged from the leader's, or lies outside it
-//	check.go     a response that cannot be right: the leader is asked to check its own log
+//	check.go     a response that cannot be right, as with a wrong checksum: the leader is asked to check its own log
 //	followed.go  the states of a partition, and the access to its log
 //	sync.go      the log end that a request may claim
 //	logstart.go  the log start that it may claim
@@ -31,7 +33,7 @@
 // The rest can be read as it is needed:
 //
 //	the interfaces         follower.go, abilities.go; partial.go is only for programs of earlier releases
-//	who fetches what       fetchers.go, changes.go; jobs.go for detached partitions; leader.go for requests other than Fetch
+//	who fetches what       fetchers.go, changes.go; jobs.go for detached partitions; leader.go for other questions to the leader
 //	speed                  pace.go, lanes.go, window.go, deadline.go
 //	compacted topics       epochs.go
 //	tiered topics          tier.go
@@ -57,7 +59,7 @@
 //	replication.F8  A log that skips a gap which Apache Kafka may have left is marked first. Until it is verified, it serves nothing
 //	                beyond the gap and stays out of the ISR (takeover_verify.go).
 //	replication.F9  A verification keeps its source through elections and restarts, or else is undone (takeover_verify.go).
-//	replication.F10 A partition that is behind gives way to other work only while it is over twice as fast as its leader (pace.go).
+//	replication.F10 A partition that is behind yields to other work only while it is over twice as fast as its leader (pace.go).
 //	replication.F11 A follower asks the leader to check itself before it removes committed records that the leader lacks, and before it
 //	                accepts a gap in a topic that is not compacted (check.go).
 //	replication.F12 A repair takes only verified records, from a replica that has the same history (repair.go).

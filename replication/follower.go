@@ -47,7 +47,7 @@ type Follower interface {
 	// ThrottleDelay returns how long the replication throttle pauses the partition. It is called only while the log ends below the leader's
 	// high watermark.
 	ThrottleDelay() time.Duration
-	// CatchUpPause records bytes of a backlog, and returns how long the partition should give way to other work.
+	// CatchUpPause records bytes of a backlog, and returns how long the partition should yield to other work.
 	CatchUpPause(bytes int) time.Duration
 	// FetchFailed is called when the log has gone offline. The partition is no longer fetched.
 	FetchFailed(error)

@@ -22,7 +22,7 @@ func (f *fetcher) pace(p *followed, highWatermark int64, bytes int) {
 		return
 	}
 	pause := p.Replica.ThrottleDelay() // An operator's throttle always applies.
-	// The follower gives way to other work only when it has beaten its best meeting point so far. With a pause after every response, a busy
+	// The follower yields to other work only when it has beaten its best meeting point so far. With a pause after every response, a busy
 	// leader would outrun it, and it would never join the ISR (replication.F10).
 	if meetAt < p.meetAt {
 		p.meetAt = meetAt

@@ -130,7 +130,7 @@ func (f *fetcher) copyAnswer(p *followed, l *partition.Partition, a *answer) out
 	if a.HighWatermark > l.LogEndOffset() {
 		p.moved.Behind, p.moved.CatchUpTo = true, a.HighWatermark
 	}
-	// A log that starts empty at 105 may get a batch from 100 to 109. It then restarts at 100, which counts as a truncation.
+	// A log that starts empty at 105 may get a batch from 100 to 109. It then starts over at 100, which counts as a truncation.
 	if l.RecoveryPoint() < recoveryPoint {
 		p.moved.LogStart, f.truncated = true, true
 	}

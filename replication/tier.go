@@ -16,7 +16,7 @@ import (
 )
 
 // Say that a follower ends at offset 100, and the offsets below 5,000 are in the tier. The leader answers OFFSET_MOVED_TO_TIERED_STORAGE,
-// because the follower cannot or need not copy them. The follower asks it for a start point, and restarts its log at 5,000.
+// because the follower cannot or need not copy them. The follower asks it for a start point, and starts over at 5,000.
 //
 // The start point has the leader epochs and the producers of the offsets that are skipped (replication.F13). This replica needs them once it
 // leads. Without the epochs, it could not tell its followers where they diverge. Without the producers, it would append a retried batch twice,
@@ -49,7 +49,7 @@ func (f *fetcher) restart(ctx context.Context, p *followed) outcome {
 		switch {
 		case ctx.Err() != nil || l.LogEndOffset() != end: // Another fetcher may have the partition by now.
 			return awaitStartPoint
-		case start.Offset <= end: // The restart would drop records that the tier does not have.
+		case start.Offset <= end: // Starting over would drop records that the tier does not have.
 			return awaitStartPoint
 		case !l.Config().Tier.Enabled:
 			return failure(errors.New("the leader's topic is tiered, and this broker does not know that yet"))

@@ -44,7 +44,7 @@ func (f *fetcher) truncateDiverged(p *followed, l *partition.Partition, a *answe
 func (f *fetcher) truncateToLeader(p *followed, l *partition.Partition, to int64) outcome {
 	// Say that the high watermark is 120 and the leader ends at 100. No clean election does that. Either an operator has accepted the loss, or
 	// the leader's disk has lost the records and this may be their last copy. So nothing is cut until the leader has checked its log. A
-	// leader that should give way to this replica does not confirm (replication.F11).
+	// leader that should resign in favor of this replica does not confirm (replication.F11).
 	before := l.Offsets()
 	confirmed := p.checks.confirmedCut != nil && p.checks.confirmedCut.offset == to
 	if max(to, before.LogStart) < before.HighWatermark && !confirmed { // mutant: truncate-unchecked

@@ -10,7 +10,7 @@ import (
 
 // With a fixed replica.fetch.max.bytes, a partition copies 1 MiB in each round trip, which is 13 MB/s between regions that are 80 ms
 // apart. So unless that property is set, a partition doubles its request while the responses are full. It does that only in the bulk
-// lane. One that is behind gives way to all writes that wait for that lane, and one in sync to the small ones (replication.F17).
+// lane. One that is behind yields to all writes that wait for that lane, and one in sync to the small ones (replication.F17).
 
 const (
 	// windowPatience is the longest time between two requests after which the window stays open. On a slow link or under a throttle,

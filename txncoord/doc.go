@@ -28,6 +28,15 @@
 //   - Before version 2, neither epoch exposes a request that the same coordinator has given up and repeated. So those requests are numbered
 //     (internal/broker/markers.go).
 //
+// # Late writes
+//
+// A write that arrives after its transaction was aborted could open one that nobody ends, or become a part of the next. What stops it:
+//
+//   - In transaction version 2, the abort has raised the epoch, so both the partition and the coordinator take the write for a fenced one.
+//   - A leader asks the coordinator before it appends the first batch of a transaction (op_add.go). Before version 2, that refuses
+//     the write only while the partition is in no later transaction of the producer, as in Kafka.
+//   - A marker that arrives between that question and the append voids the answer (producer.P7).
+//
 // # Reading the code
 //
 // The stories in testdata/stories play the rules; begin with commit.txt and fencing.txt. The rules themselves are methods of Shard, which
@@ -35,7 +44,7 @@
 //
 //	txn.go       the state of one transactional id
 //	op_init.go   InitProducerId: who gets an epoch, and who is fenced
-//	op_add.go    how a partition joins a transaction
+//	op_add.go    how a partition joins a transaction, and Kafka's transaction verification
 //	op_end.go    EndTxn, and how a repeated one is recognized
 //	decision.go  from the decision to the completion; timeouts; what a new coordinator resumes
 //	refusals.go  what an operation does when it would have to wait

@@ -67,7 +67,7 @@ func (c *Coordinator) newInheritedChecks() *loop.WorkQueue[string] {
 	})
 }
 
-// watchInherited repeats itself until the transaction has ended. A leader that has started without the store may fence the producer later.
+// watchInherited repeats itself until the transaction has ended. A leader that has started without the bucket may fence the producer later.
 func (c *Coordinator) watchInherited(ctx context.Context, id string) {
 	_, err := execute(ctx, c, id, func(s *Shard, _ time.Time) (_ coordinator.Result, none coordinator.Producer, err error) {
 		if open, ok := s.inherited(id); ok {

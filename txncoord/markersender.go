@@ -83,7 +83,9 @@ func (m pendingMarker) syncs() bool {
 }
 
 // markerSender sends markers until each partition has written its marker or is deleted (txncoord.T5). It never gives up, however long a
-// partition is away: consumers may have read the transaction in the others, and would wait in this one for ever.
+// partition is away: consumers may have read the transaction in the others, and would wait in this one for ever. A deleted partition
+// has nobody left to tell, and waiting for it would block the transactional id. Partitions are known by name, so a topic that has been
+// created again by then gets the marker, which ends nothing there.
 //
 //	send --> route --> the leader's queue --> sendBatch --> finish --> complete, after the last marker
 //	           ^ |                               |

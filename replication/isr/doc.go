@@ -48,5 +48,5 @@
 //	isr.R10 In a new leader epoch, the members of the ISR get the time of isr.R4 to show up, and no other replica counts as caught up by time.
 //	isr.R11 A released replica, for which compaction no longer waits, does not fetch.
 //	isr.R12 A member that the controller removes loses the time of isr.R4, so isr.R2 does not wait for it once the log has grown.
-//	isr.R13 A replica whose broker gives way, because of a faulty disk for example, neither joins nor is waited for under isr.R2.
+//	isr.R13 A replica whose broker is impaired, by a full or faulty disk for example, neither joins nor is waited for under isr.R2.
 package isr

@@ -53,7 +53,7 @@ func probe(ctx context.Context, cfg *config.Config) error {
 	if cfg.HTTP.Listener == "" {
 		conn, err := new(net.Dialer).DialContext(ctx, "tcp", cfg.Node.Listeners[0].Address())
 		if err != nil {
-			return err
+			return fmt.Errorf("%w; the node is stopped or still starting, and its log says what a start is waiting for", err)
 		}
 		return conn.Close()
 	}

@@ -20,5 +20,8 @@ func TestReadyAsksTheConfiguredNode(t *testing.T) {
 		code, _, errOut = runCommand(t, "ready", "--override", "http.listener=", "--override", "listeners=PLAINTEXT://"+address.String())
 		require.Zero(t, code, errOut)
 		node.Close()
+		code, _, errOut = runCommand(t, "ready", "--override", "http.listener=", "--override", "listeners=PLAINTEXT://"+address.String())
+		require.Equal(t, 1, code)
+		require.Contains(t, errOut, "the node is stopped or still starting")
 	}
 }

@@ -161,6 +161,7 @@ func TestUnreachableBootstrap(t *testing.T) {
 	require.Contains(t, r.err, "no broker answers at "+nobody)
 	require.Contains(t, r.err, "connection refused")
 	require.Contains(t, r.err, "start one with `kbroker`")
+	require.Contains(t, r.err, "if one is still starting, `kbroker ready` on its machine says why")
 }
 
 func TestSomethingElseAnswers(t *testing.T) {

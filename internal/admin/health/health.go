@@ -248,7 +248,8 @@ func (h *Report) checkBrokers(running []int32) {
 			h.report("broker-down", SeverityError, "brokers",
 				"broker %d is running, but is fenced; %s; if consumers are stuck on it, stop it", b.ID, runningAdvice)
 		case b.State == admin.BrokerFenced:
-			h.report("broker-down", SeverityError, "brokers", "broker %d is down or cut off; %s%s", b.ID, admin.SilentNodeAdvice, h.removalAdvice(b))
+			h.report("broker-down", SeverityError, "brokers",
+				"broker %d is down, still starting or cut off; %s%s", b.ID, admin.SilentNodeAdvice, h.removalAdvice(b))
 		case b.State == admin.BrokerUnregistered:
 			h.report("broker-removed-with-replicas", SeverityError, "brokers", "broker %d was removed but still has replicas; run kbroker broker %s", b.ID,
 				h.drainAdvice(b.ID))

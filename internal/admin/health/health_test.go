@@ -62,6 +62,12 @@ func TestHealthSaysWhyACheckFailed(t *testing.T) {
 	}, got)
 }
 
+// A broker without the controller role refuses connections while it starts, so it gives no sign of life.
+func TestHealthDoesNotTakeASilentBrokerForAStoppedOne(t *testing.T) {
+	f := healthFacts{cluster: &admin.Cluster{Brokers: []admin.Broker{{ID: 4, State: admin.BrokerFenced}}}, quorum: &admin.Quorum{}}
+	require.Contains(t, fmt.Sprint(f.judge().Findings), "broker 4 is down, still starting or cut off")
+}
+
 func TestHealthNamesTheCauseFirstAndLeavesARunningNodeAlone(t *testing.T) {
 	f := healthFacts{
 		cluster:  &admin.Cluster{Brokers: []admin.Broker{{ID: 1, State: admin.BrokerFenced}}},

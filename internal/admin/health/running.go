@@ -50,7 +50,7 @@ func askAbsent(ctx context.Context, o peer.Options, b admin.Broker) nodeAnswers 
 		running.findings = []Finding{{Code: "certificate-expired", Severity: SeverityError, Check: "config",
 			Message: fmt.Sprintf("this client cannot connect to broker %d: %s", b.ID, netcause.Of(err))}}
 		return running
-	case connected.Load() && timedOut: // A process that is frozen or still starting holds its port. A proxy without one would hang up.
+	case connected.Load() && timedOut: // A process that is frozen holds its port. A proxy without one would hang up.
 		return running
 	}
 	return nodeAnswers{}

@@ -115,8 +115,8 @@ func unreachable(seeds []string, err error) error {
 	case errors.As(err, &dns):
 		return fmt.Errorf("the host of %s is not known: %w; name a broker with --bootstrap HOST:PORT", where, err)
 	case errors.As(err, &op) && op.Op == "dial":
-		return fmt.Errorf("no broker answers at %s (%w); start one with `kbroker`, or name another with --bootstrap HOST:PORT",
-			where, op.Err)
+		return fmt.Errorf("no broker answers at %s (%w); start one with `kbroker`, or name another with --bootstrap HOST:PORT; "+
+			"if one is still starting, `kbroker ready` on its machine says why", where, op.Err)
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
 		return fmt.Errorf("no broker answers at %s within %v; is that the address of a Kafka listener? "+
 			"If so, the node may be starting, and its log says what it is waiting for", where, connectTimeout)

@@ -110,6 +110,6 @@ func TestHealthDoesNotTakeABrokerThatIsCutOffForStopped(t *testing.T) {
 		c.AwaitFinding("broker-down", "broker 2 is running, but is fenced")
 		c.Net.Isolate(harness.HostOf(2))
 		defer c.Net.HealAll()
-		c.AwaitFinding("broker-down", "broker 2 is down or cut off; if it runs, check its network", "if it has stopped, start it")
+		c.AwaitFinding("broker-down", "broker 2 is down, still starting or cut off; if it runs, check its network", "if it has stopped, start it")
 	})
 }

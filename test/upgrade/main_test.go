@@ -41,9 +41,10 @@ var (
 	sixth    = &release{name: "543664a5", commit: "543664a547c2d5480f47f68880ddbc84e6a5483d", level: 6}
 	seventh  = &release{name: "03351732", commit: "0335173225f0e27ce595f812f066457426f970ca", level: 7}
 	eighth   = &release{name: "321f3ce5", commit: "321f3ce54b477999a3b90a7b3aea673e921b759e", level: 8}
-	releases = []*release{first, second, third, fourth, fifth, sixth, seventh, eighth}
+	ninth    = &release{name: "d11461ba", commit: "d11461bab533a9473fd9765c8ab506aee0a177d8", level: 8}
+	releases = []*release{first, second, third, fourth, fifth, sixth, seventh, eighth, ninth}
 	// shortReleases are the only ones that -short builds, because each build takes minutes.
-	shortReleases = []*release{first, third, seventh, eighth}
+	shortReleases = []*release{first, third, eighth, ninth}
 )
 
 func (r *release) isLeftOut() bool { return testing.Short() && !slices.Contains(shortReleases, r) }

@@ -34,7 +34,7 @@ func (all rounds) worse() (kinds []apps.HarmKind) {
 		own, kafkas, harmless := 0, 0, 0
 		for _, r := range all {
 			own += len(r.kbroker.Victims[kind])
-			kafkas += len(r.kafka.Victims[kind])
+			kafkas += victimsOrCrashes(r.kafka, kind)
 			if len(r.kbroker.Victims[kind]) == 0 {
 				harmless++
 			}
@@ -44,6 +44,15 @@ func (all rounds) worse() (kinds []apps.HarmKind) {
 		}
 	}
 	return kinds
+}
+
+// victimsOrCrashes counts a crash as each lesser harm too. A consumer that reads a record twice on kbroker is not worse off than one that
+// crashes on Kafka before it gets that far.
+func victimsOrCrashes(h *apps.Harm, kind apps.HarmKind) int {
+	if kind == apps.Error || kind == apps.Pause || kind == apps.Duplicate {
+		return max(len(h.Victims[kind]), len(h.Victims[apps.Crash]))
+	}
+	return len(h.Victims[kind])
 }
 
 // sum returns the harm of all rounds together.
@@ -141,4 +150,7 @@ func TestOnlyHarmThatRepeatsIsWorse(t *testing.T) {
 		}
 		require.Equal(t, c.worse, slices.Contains(all.worse(), apps.Crash), "%v against %v", c.kbroker, c.kafka)
 	}
+
+	others := &apps.Harm{Victims: map[apps.HarmKind][]string{apps.Duplicate: {"a", "b"}, apps.Silence: {"a"}}}
+	require.Equal(t, []apps.HarmKind{apps.Silence}, rounds{{others, crashes(30)}}.worse())
 }

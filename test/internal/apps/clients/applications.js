@@ -5,9 +5,10 @@ const { once } = require('node:events');
 const { readFileSync } = require('node:fs');
 const { createInterface } = require('node:readline');
 const { setTimeout: sleep } = require('node:timers/promises');
+const { createSecureContext } = require('node:tls');
 
 const value = randomBytes(2000);
-const tls = process.env.APPS_CA && { ca: [readFileSync(process.env.APPS_CA)] };
+const tls = process.env.APPS_CA && { secureContext: createSecureContext({ ca: readFileSync(process.env.APPS_CA) }) };
 const credentials = { username: 'app', password: 'app-secret' };
 
 // life has the AbortController of the client that is at work. It is aborted when the client has crashed.

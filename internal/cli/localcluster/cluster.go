@@ -45,9 +45,17 @@ type localNode struct {
 	registry string // URL of its schema registry, or empty
 }
 
+// exists reports whether some node has its properties, even with a mistake in them. Such a mistake must not make cluster start write all
+// files anew, or cluster stop take the cluster of a folder further up.
 func (l localCluster) exists() bool {
-	nodes, err := l.nodes()
-	return err == nil && len(nodes) > 0
+	entries, _ := os.ReadDir(l.dir)
+	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		if _, err := strconv.Atoi(e.Name()); err != nil {
+			return false
+		}
+		_, err := os.Stat(filepath.Join(l.dir, e.Name(), propertiesFile))
+		return err == nil
+	})
 }
 
 // flag returns the flag that a command needs to find the cluster.

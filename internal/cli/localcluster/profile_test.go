@@ -45,3 +45,27 @@ func TestScriptsUseNoClusterOfAnotherProject(t *testing.T) {
 	require.NoError(t, run("status"))
 	require.Contains(t, out.String(), nodes[0].address)
 }
+
+// The inner project's cluster has a mistake in a file that its user has edited.
+func TestClusterWithAMistakeIsNeitherPassedOverNorWrittenAnew(t *testing.T) {
+	outer := localCluster{dir: filepath.Join(t.TempDir(), clusterDir)}
+	inner := localCluster{dir: filepath.Join(filepath.Dir(outer.dir), "inner", clusterDir)}
+	require.NoError(t, outer.create(1, 0, false, nil))
+	require.NoError(t, inner.create(1, 0, false, nil))
+	edited := filepath.Join(inner.dir, "1", propertiesFile)
+	require.NoError(t, os.WriteFile(edited, []byte("node.id=one\n"), 0o600))
+	below := filepath.Join(filepath.Dir(inner.dir), "src")
+	require.NoError(t, os.Mkdir(below, 0o755))
+	t.Chdir(below)
+	o := command.Options{Out: io.Discard, Err: io.Discard, Env: command.Environment{ProfileFile: filepath.Join(t.TempDir(), "profiles.yaml")}}
+	for _, args := range [][]string{{"status"}, {"stop"}, {"start", "1"}, {"start", "--dir", inner.dir}} {
+		c := Command(o)
+		c.SetArgs(args)
+		c.SetOut(io.Discard)
+		c.SetErr(io.Discard)
+		require.ErrorContains(t, c.Execute(), "node.id", args)
+	}
+	kept, err := os.ReadFile(edited)
+	require.NoError(t, err)
+	require.Equal(t, "node.id=one\n", string(kept))
+}

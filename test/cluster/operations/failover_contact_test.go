@@ -78,6 +78,16 @@ func TestOneOfThreeZonesAcknowledgesNothingOnceItIsCutOff(t *testing.T) {
 	})
 }
 
+// The rack cannot tell this from the loss of the other one together with the active controller, so it answers at first.
+func TestOneOfTwoRacksAcknowledgesNothingASessionAfterItIsCutOff(t *testing.T) {
+	inRacks(t, "aabb", 1, func(c *harness.Cluster) {
+		placeLedBy(c, "t", 1, 2, 3)
+		separate(c, []int32{1, 2}, []int32{3, 4, 5})
+		time.Sleep(10 * time.Second)
+		require.Empty(c, writeWithLeaderAcks(c, "t", 1, 12*time.Second).keys)
+	})
+}
+
 // The leader is evicted during a pause, and afterwards reaches the brokers some seconds before the controller. It keeps the topic
 // "kept" until its session ends, so that follower fetches on.
 func TestFollowersGiveNoLeaseToAReplacedLeader(t *testing.T) {

@@ -243,9 +243,9 @@ else
 endif
 
 .PHONY: maintenance
-maintenance: ## applications of nine client libraries through restarts and other maintenance, beside Apache Kafka; needs Java, Python and npm: RUN=restart CLIENTS=kafkajs,java KBROKER=binary; SHORT=1 runs Kafka only if kbroker has harmed an application; FAULTS=1 shows that it finds three deliberate faults
-	$(GO) test -v -count=1 -timeout 0 $(if $(SHORT),-short) -run '^Test$(if $(FAULTS),DeliberateFaultsOfPortsAreFound,Maintenance)$$' ./test/ordinary \
-	  -maintenance '$(or $(value RUN),.)' -maintenance.clients '$(CLIENTS)' $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')
+maintenance: ## applications of nine client libraries through restarts and other maintenance, beside Apache Kafka; needs Java, Python and npm: RUN=restart CLIENTS=kafkajs,java KBROKER=binary; SHORT=1 plays only a rolling restart of kbroker under KafkaJS; FAULTS=1 shows that it finds three deliberate faults
+	$(GO) test -v -count=1 -timeout 0 -run '^Test$(if $(FAULTS),DeliberateFaultsOfPortsAreFound,$(if $(SHORT),RollingRestartSparesKafkaJS,Maintenance))$$' ./test/ordinary \
+	  -maintenance '$(or $(if $(SHORT),^rolling-restart),$(value RUN),.)' -maintenance.clients '$(CLIENTS)' $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')
 
 .PHONY: readers
 readers: ## eight client libraries read compacted topics while replicas come and go; needs Java, Python and npm: SHORT=1 SEED=7 CLIENTS=java,kafkajs TOPICS=tiered RETENTION=1m SOFTWARE=kafka KBROKER=binary

@@ -98,7 +98,11 @@ func (n *Node) controlledShutdown(ctx context.Context) {
 			break // no leader can move without an active controller, and the whole cluster may be stopping
 		}
 	}
-	if err != nil && !hasMoved {
+	if err == nil {
+		// A broker that leads nothing is fenced at once. It may have been drained a moment ago, and its clients need the same time.
+		moved()
+	}
+	if !hasMoved {
 		n.log.Warn("stopping without having handed over the leadership of all partitions", zap.Error(err))
 	}
 }

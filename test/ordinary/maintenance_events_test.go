@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -123,16 +125,34 @@ func (c *trial) restartInTurn() {
 	}
 }
 
+// restartAll kills a node of Apache Kafka that does not end, as a service manager does. Without a quorum, that node would wait for five
+// minutes.
 func (c *trial) restartAll() {
-	c.StopNodes(c.voters...)
+	var stopping sync.WaitGroup
+	for _, n := range c.voters {
+		stopping.Go(func() {
+			err := n.StopWithin(c.T.Context(), 30*time.Second)
+			if n.Software() == kafka.KBroker {
+				assert.NoError(c.T, err)
+			}
+		})
+	}
+	stopping.Wait()
 	c.StartNodes(c.voters...)
 	c.AwaitInSync()
 }
 
 // crashOne leaves the node down until another has taken over, and the applications have had to work without it.
 func (c *trial) crashOne() {
-	victim := c.voters[0]
+	victim, survivor := c.voters[0], c.Client(kit.Seeds(c.voters[1].Addr)).SeedBrokers()[0]
 	victim.Kill()
+	c.Await("another leader", func(ctx context.Context) error {
+		topics, err := kit.Describe(ctx, survivor, []string{apps.Feed})
+		if err == nil && topics[apps.Feed].Partitions[0].Leader == victim.ID {
+			return errors.New("the killed node still leads")
+		}
+		return err
+	})
 	c.run.Idle(5 * time.Second)
 	c.StartNodes(victim)
 	c.AwaitInSync()

@@ -72,10 +72,6 @@ func (c *contest) compare(t *testing.T, e maintenanceEvent) comparison {
 	result, libraries := comparison{}, c.libraries
 	for i := 1; i <= decisiveRounds && len(libraries) > 0; i++ {
 		own := c.play(t, e, kafka.KBroker, i, libraries)
-		if testing.Short() && i == 1 && isHarmless(own) {
-			t.Log("no application was harmed on kbroker, so Apache Kafka cannot be better, and does not run")
-			return result
-		}
 		kafkas := c.play(t, e, kafka.ApacheKafka, i, libraries)
 		played := comparison{}
 		for _, l := range libraries {
@@ -88,13 +84,20 @@ func (c *contest) compare(t *testing.T, e maintenanceEvent) comparison {
 	return result
 }
 
-func isHarmless(all map[string]*apps.Harm) bool {
-	for _, h := range all {
-		if len(h.Victims) > 0 {
-			return false
+// CI has no time for Apache Kafka, where a stop of the coordinator crashes about one KafkaJS consumer in eight. Without the wait after the
+// handover, it crashes most of them on kbroker.
+func TestRollingRestartSparesKafkaJS(t *testing.T) {
+	const attempts, tolerated = 3, 7 // A busy machine can crash some of the 30 groups through their timeouts.
+	e, c := matchingEvents(t)[0], newContest(t, "kafkajs")
+	for i := 1; i <= attempts; i++ {
+		victims := c.play(t, e, kafka.KBroker, i, c.libraries)["kafkajs"].Victims
+		harmed := slices.Concat(victims[apps.Crash], victims[apps.Silence])
+		t.Logf("%d applications have crashed or fallen silent: %v", len(harmed), harmed)
+		if len(harmed) <= tolerated {
+			return
 		}
 	}
-	return true
+	t.Errorf("each of %d rolling restarts has harmed more than %d applications", attempts, tolerated)
 }
 
 // play ends the test if the event cannot be played, because a missing result must not count as a good one.

@@ -70,6 +70,15 @@ func TestStoppingBrokerTellsItsClientsOfTheNewLeader(t *testing.T) {
 	})
 }
 
+func TestBrokerThatWasJustDrainedAnswersAsLong(t *testing.T) {
+	inThreeNodes(t, func(c *harness.Cluster) {
+		follower := c.Nodes[c.Leader("t", 0).ID%3+1]
+		_, disconnect := connect(c, follower)
+		defer disconnect()
+		require.InDelta(c, 2.2, timeStop(c, follower).Seconds(), 0.2)
+	})
+}
+
 func TestStopWithoutApplicationsDoesNotWaitForThem(t *testing.T) {
 	inThreeNodes(t, func(c *harness.Cluster) {
 		n := c.Leader("t", 0)

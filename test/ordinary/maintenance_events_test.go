@@ -38,7 +38,7 @@ type maintenanceEvent struct {
 var maintenanceEvents = []maintenanceEvent{
 	{name: "rolling-restart", do: (*trial).restartInTurn},
 	{name: "secure-rolling-restart", do: (*trial).restartInTurn, secure: true},
-	{name: "full-restart", do: (*trial).restartAll},
+	{name: "full-restart", do: (*trial).restartAllRepeatedly},
 	{name: "single-restart", do: (*trial).restartAll, single: true},
 	{name: "crash", do: (*trial).crashOne},
 	{name: "waiting-start", do: (*trial).startInVain, spare: true},
@@ -62,8 +62,10 @@ type trial struct {
 	spare  *kafka.Node
 }
 
+type harmByLibrary = map[string]*apps.Harm
+
 // play returns what the applications of each library have seen of the event.
-func (e maintenanceEvent) play(t *testing.T, w *kafka.Workspace, o kafka.Options, libraries []apps.Library) map[string]*apps.Harm {
+func (e maintenanceEvent) play(t *testing.T, w *kafka.Workspace, o kafka.Options, libraries []apps.Library) harmByLibrary {
 	voters := 3
 	if e.single {
 		voters = 1
@@ -125,13 +127,21 @@ func (c *trial) restartInTurn() {
 	}
 }
 
+// restartAllRepeatedly gives a fault three chances that hits only some restarts, such as a connection that ends with its last answer.
+func (c *trial) restartAllRepeatedly() {
+	for range 3 {
+		c.restartAll()
+		c.run.Idle(8 * time.Second)
+	}
+}
+
 // restartAll kills a node of Apache Kafka that does not end, as a service manager does. Without a quorum, that node would wait for five
 // minutes.
 func (c *trial) restartAll() {
 	var stopping sync.WaitGroup
 	for _, n := range c.voters {
 		stopping.Go(func() {
-			err := n.StopWithin(c.T.Context(), 30*time.Second)
+			err := n.StopWithin(c.T.Context(), 20*time.Second)
 			if n.Software() == kafka.KBroker {
 				assert.NoError(c.T, err)
 			}

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -71,8 +72,7 @@ func TestMaintenance(t *testing.T) {
 func (c *contest) compare(t *testing.T, e maintenanceEvent) comparison {
 	result, libraries := comparison{}, c.libraries
 	for i := 1; i <= decisiveRounds && len(libraries) > 0; i++ {
-		own := c.play(t, e, kafka.KBroker, i, libraries)
-		kafkas := c.play(t, e, kafka.ApacheKafka, i, libraries)
+		own, kafkas := c.playOnBoth(t, e, i, libraries)
 		played := comparison{}
 		for _, l := range libraries {
 			result[l.Name] = append(result[l.Name], round{own[l.Name], kafkas[l.Name]})
@@ -90,7 +90,9 @@ func TestRollingRestartSparesKafkaJS(t *testing.T) {
 	const attempts, tolerated = 3, 7 // A busy machine can crash some of the 30 groups through their timeouts.
 	e, c := matchingEvents(t)[0], newContest(t, "kafkajs")
 	for i := 1; i <= attempts; i++ {
-		victims := c.play(t, e, kafka.KBroker, i, c.libraries)["kafkajs"].Victims
+		harm := c.play(t, e, kafka.KBroker, i, c.libraries)
+		require.NotNil(t, harm, "inconclusive: %s could not be played", e.name)
+		victims := harm["kafkajs"].Victims
 		harmed := slices.Concat(victims[apps.Crash], victims[apps.Silence])
 		t.Logf("%d applications have crashed or fallen silent: %v", len(harmed), harmed)
 		if len(harmed) <= tolerated {
@@ -100,17 +102,31 @@ func TestRollingRestartSparesKafkaJS(t *testing.T) {
 	t.Errorf("each of %d rolling restarts has harmed more than %d applications", attempts, tolerated)
 }
 
-// play ends the test if the event cannot be played, because a missing result must not count as a good one.
-func (c *contest) play(t *testing.T, e maintenanceEvent, software kafka.Software, round int, libraries []apps.Library) map[string]*apps.Harm {
-	o := kafka.Options{Software: software, Binary: c.binary}
-	if software == kafka.ApacheKafka {
-		var err error
-		o.JVM, err = c.workspace.QuickJVM(t.Context(), kafka.DefaultVersion)
-		require.NoError(t, err)
+// playOnBoth ends the test if the event cannot be played, because a missing result must not count as a good one. One library leaves
+// the machine room for both clusters at once.
+func (c *contest) playOnBoth(t *testing.T, e maintenanceEvent, round int, libraries []apps.Library) (own, kafkas harmByLibrary) {
+	var playing sync.WaitGroup
+	playing.Go(func() { own = c.play(t, e, kafka.KBroker, round, libraries) })
+	if len(libraries) > 1 {
+		playing.Wait()
 	}
-	var harm map[string]*apps.Harm
-	passed := t.Run(fmt.Sprint(software, "-", round), func(t *testing.T) { harm = e.play(t, c.workspace, o, libraries) })
-	require.True(t, passed && harm != nil, "inconclusive: %s could not be played on %s", e.name, software)
+	kafkas = c.play(t, e, kafka.ApacheKafka, round, libraries)
+	playing.Wait()
+	require.True(t, own != nil && kafkas != nil, "inconclusive: %s could not be played on both brokers", e.name)
+	return own, kafkas
+}
+
+// play returns nil if the event cannot be played.
+func (c *contest) play(t *testing.T, e maintenanceEvent, software kafka.Software, round int, libraries []apps.Library) (harm harmByLibrary) {
+	t.Run(fmt.Sprint(software, "-", round), func(t *testing.T) {
+		o := kafka.Options{Software: software, Binary: c.binary}
+		if software == kafka.ApacheKafka {
+			var err error
+			o.JVM, err = c.workspace.QuickJVM(t.Context(), kafka.DefaultVersion)
+			require.NoError(t, err)
+		}
+		harm = e.play(t, c.workspace, o, libraries)
+	})
 	return harm
 }
 

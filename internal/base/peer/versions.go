@@ -35,6 +35,9 @@ func (v Versions) Choose(req kmsg.Request) (int16, error) {
 	if key > kmsg.MaxKey && !v.IsKafkaController() {
 		return wanted, nil
 	}
+	if key == kmsg.ApiVersions && wanted == 0 {
+		return 0, nil // The peer has answered that request, even if its list leaves it out.
+	}
 	r, ok := v[key]
 	if !ok || wanted < r.Min {
 		return 0, fmt.Errorf("%w: %s (key %d) up to version %d", ErrUnsupported, key.Name(), key, wanted)

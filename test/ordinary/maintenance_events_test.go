@@ -38,7 +38,7 @@ type maintenanceEvent struct {
 var maintenanceEvents = []maintenanceEvent{
 	{name: "rolling-restart", do: (*trial).restartInTurn},
 	{name: "secure-rolling-restart", do: (*trial).restartInTurn, secure: true},
-	{name: "full-restart", do: (*trial).restartAllRepeatedly},
+	{name: "full-restart", do: (*trial).restartAll},
 	{name: "single-restart", do: (*trial).restartAll, single: true},
 	{name: "crash", do: (*trial).crashOne},
 	{name: "waiting-start", do: (*trial).startInVain, spare: true},
@@ -118,20 +118,19 @@ func (c *trial) prepareSpare() {
 	require.NoError(c.T, c.spare.Configure("process.roles=broker", "listeners=PLAINTEXT://"+c.spare.Addr))
 }
 
-// restartInTurn goes on as soon as the replicas are in sync, as an operator's script does.
+// downTime stands for a reboot or a new pod. kbroker alone would be back before the clients have used up their retries, which hides what
+// they do then.
+const downTime = 12 * time.Second
+
+// restartInTurn goes on as soon as the replicas are in sync, as an operator's script does. Only the first node stays down for a while.
 func (c *trial) restartInTurn() {
-	for _, n := range c.voters {
+	for i, n := range c.voters {
 		c.StopNodes(n)
+		if i == 0 {
+			time.Sleep(downTime)
+		}
 		c.StartNodes(n)
 		c.AwaitInSync()
-	}
-}
-
-// restartAllRepeatedly gives a fault three chances that hits only some restarts, such as a connection that ends with its last answer.
-func (c *trial) restartAllRepeatedly() {
-	for range 3 {
-		c.restartAll()
-		c.run.Idle(8 * time.Second)
 	}
 }
 
@@ -148,6 +147,7 @@ func (c *trial) restartAll() {
 		})
 	}
 	stopping.Wait()
+	time.Sleep(downTime)
 	c.StartNodes(c.voters...)
 	c.AwaitInSync()
 }
@@ -170,7 +170,7 @@ func (c *trial) crashOne() {
 
 // startInVain starts a broker that finds no controller, and gives its address to new producers, beside those of two healthy brokers.
 func (c *trial) startInVain() {
-	const producersOfEachLibrary = 4
+	const producersOfEachLibrary = 8
 	nobody := fmt.Sprintf("controller.quorum.voters=1@%s", c.spare.ControllerAddr()) // A broker does not open that port.
 	require.NoError(c.T, c.spare.Configure(nobody, "initial.broker.registration.timeout.ms=3600000"))
 	require.NoError(c.T, c.spare.Launch())

@@ -55,7 +55,7 @@ func TestMaintenance(t *testing.T) {
 		libraries = strings.Split(*maintenanceClients, ",")
 	}
 	c := newContest(t, libraries...)
-	summary := []string{"| Event | Harmed only on Kafka | Harmed on both | Harmed only on kbroker |", "|---|---|---|---|"}
+	summary := []string{"| Event | Fail only on Kafka | Fail on both | Fail only on kbroker |", "|---|---|---|---|"}
 	for _, e := range events {
 		t.Run(e.name, func(t *testing.T) {
 			result := c.compare(t, e)
@@ -140,7 +140,7 @@ var portFaults = []struct {
 }{
 	{"ports/close-after-handover", "internal/node/ports.go", mutate.ConditionFalse, "rolling-restart", "kafkajs", apps.Crash},
 	{"ports/close-with-last-answer", "internal/server/conn.go", mutate.ConditionFalse, "full-restart", "kafkajs", apps.Silence},
-	{"ports/accept-while-starting", "internal/node/ports.go", returnAtOnce, "waiting-start", "sarama", apps.Pause},
+	{"ports/accept-while-starting", "internal/node/ports.go", returnAtOnce, "waiting-start", "platformatic-2", apps.Pause},
 }
 
 var returnAtOnce = mutate.Mutation{Target: mutate.Statement, Format: "if %[2]s { return nil }; %[1]s"}

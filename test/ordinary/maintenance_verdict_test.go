@@ -111,12 +111,17 @@ func describe(h *apps.Harm) string {
 	return fmt.Sprintf("%s\t%s, %s", strings.Join(counts, " "), h.WriterPause.Round(precision), h.GroupPause.Round(precision))
 }
 
-// summary lists the libraries that an event has harmed in its first round, as a row of the table in docs/reference/compatibility.md.
+// hasFailed leaves out pauses, which depend on the machine, and the duplicates and losses that the libraries' defaults allow.
+func hasFailed(h *apps.Harm) bool {
+	return len(slices.Concat(h.Victims[apps.Error], h.Victims[apps.Crash], h.Victims[apps.Silence], h.Victims[apps.Reset])) > 0
+}
+
+// summary lists the libraries that have failed in the first round of an event, for the table in docs/reference/compatibility.md.
 func (c comparison) summary(event string) string {
 	var onlyKafka, both, onlyKBroker []string
 	for _, library := range slices.Sorted(maps.Keys(c)) {
 		first := c[library][0]
-		switch own, kafkas := len(first.kbroker.Victims) > 0, len(first.kafka.Victims) > 0; {
+		switch own, kafkas := hasFailed(first.kbroker), hasFailed(first.kafka); {
 		case own && kafkas:
 			both = append(both, library)
 		case kafkas:

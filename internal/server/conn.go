@@ -26,7 +26,7 @@ import (
 // drainTimeout bounds how long a connection stays open for pending answers after its peer has stopped sending.
 const drainTimeout = 10 * time.Second
 
-// closeDelay is the least time between the last answer to a client and the end of its connection, when the server stops.
+// closeDelay is how long a stopping server keeps a client's connection open after it has answered all requests there.
 const closeDelay = 250 * time.Millisecond
 
 // errDraining ends the reader of a connection when the server stops.
@@ -256,9 +256,10 @@ func (c *conn) isClient() bool { return c.served.Load() && c.fromClient.Load() }
 //
 // A stopping server answers the waiting fetches at once. If KafkaJS reads such an answer together with the end of the stream, it queues
 // its next request on the closing connection, where no timeout covers it. That consumer then hangs for ever and reports nothing.
+// An idle connection waits too, because KafkaJS closes both of its connections to a broker when one of them ends.
 func (c *conn) delayClose() {
 	if c.isClient() { // mutant: ports/close-with-last-answer
-		loop.Sleep(c.alive, closeDelay-c.silence(), nil)
+		loop.Sleep(c.alive, closeDelay, nil)
 	}
 }
 

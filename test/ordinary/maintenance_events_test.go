@@ -29,6 +29,8 @@ type maintenanceEvent struct {
 	before, do func(*trial)
 	// single takes one node instead of three, spare prepares a fourth broker, and secure makes the applications use TLS and SASL.
 	single, spare, secure bool
+	// hangsRarely is set if the event can make KafkaJS hang, but only now and then. It gets further rounds for that.
+	hangsRarely bool
 	// settings are for all nodes.
 	settings []string
 	// intends lists the harm that is the purpose of the event.
@@ -38,7 +40,7 @@ type maintenanceEvent struct {
 var maintenanceEvents = []maintenanceEvent{
 	{name: "rolling-restart", do: (*trial).restartInTurn},
 	{name: "secure-rolling-restart", do: (*trial).restartInTurn, secure: true},
-	{name: "full-restart", do: (*trial).restartAll},
+	{name: "full-restart", do: (*trial).restartAll, hangsRarely: true},
 	{name: "single-restart", do: (*trial).restartAll, single: true},
 	{name: "crash", do: (*trial).crashOne},
 	{name: "waiting-start", do: (*trial).startInVain, spare: true},

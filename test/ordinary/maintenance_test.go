@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -60,6 +61,9 @@ func TestMaintenance(t *testing.T) {
 		t.Run(e.name, func(t *testing.T) {
 			result := c.compare(t, e)
 			summary = append(summary, result.summary(e.name))
+			if e.hangsRarely && slices.Contains(libraries, "kafkajs") {
+				assert.False(t, newContest(t, "kafkajs").hangsRepeatedly(t, e), "KafkaJS consumers hang on kbroker")
+			}
 			for _, library := range result.suspects() {
 				t.Errorf("%s is worse off on kbroker in %d rounds: %v", library, decisiveRounds, result[library].worse())
 			}
@@ -100,6 +104,27 @@ func TestRollingRestartSparesKafkaJS(t *testing.T) {
 		}
 	}
 	t.Errorf("each of %d rolling restarts has harmed more than %d applications", attempts, tolerated)
+}
+
+// hangsRepeatedly looks for a fault that hits only one restart in three, which is too rare for compare. It plays an event on kbroker alone,
+// and reports whether KafkaJS consumers have fallen silent twice. On Apache Kafka they report a crash and recover.
+func (c *contest) hangsRepeatedly(t *testing.T, e maintenanceEvent) bool {
+	const attempts, atOnce = 18, 3
+	var hangs atomic.Int32
+	for first := 1; first <= attempts && hangs.Load() < 2; first += atOnce {
+		var playing sync.WaitGroup
+		for i := range atOnce {
+			playing.Go(func() {
+				harm := c.play(t, e, kafka.KBroker, first+i, c.libraries)["kafkajs"]
+				if harm != nil && len(harm.Victims[apps.Silence]) > 0 {
+					t.Logf("in round %d: %v", first+i, harm.Victims[apps.Silence])
+					hangs.Add(1)
+				}
+			})
+		}
+		playing.Wait()
+	}
+	return hangs.Load() >= 2
 }
 
 // playOnBoth ends the test if the event cannot be played, because a missing result must not count as a good one. One library leaves
@@ -156,6 +181,10 @@ func TestDeliberateFaultsOfPortsAreFound(t *testing.T) {
 			t.Setenv(mutate.Switch, fault.name)
 			c := newContest(t, fault.library)
 			c.binary = binary
+			if events[i].hangsRarely {
+				assert.True(t, c.hangsRepeatedly(t, events[i]))
+				return
+			}
 			assert.Contains(t, c.compare(t, events[i])[fault.library].worse(), fault.harm)
 		})
 	}

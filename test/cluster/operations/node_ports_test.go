@@ -98,7 +98,7 @@ func TestStopOfASingleNodeWaitsForNoRedirection(t *testing.T) {
 		_, disconnect := connect(c, c.Nodes[1])
 		defer disconnect()
 		time.Sleep(time.Second)
-		require.Less(c, timeStop(c, c.Nodes[1]), 200*time.Millisecond)
+		require.Less(c, timeStop(c, c.Nodes[1]), 300*time.Millisecond, "only its connections take a moment to end")
 	})
 }
 

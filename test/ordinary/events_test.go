@@ -126,8 +126,7 @@ var bucketFaults = []struct {
 
 // shortEvents run with -short, which has a few minutes.
 var shortEvents = []string{
-	"failover-hanging-bucket", "crash-all-absent-bucket", "tier-on-slow-bucket", "delete-topic",
-	"copy-with-old-dates", "grow-to-three", "sleep-alone", "edit-and-browse",
+	"failover-hanging-bucket", "crash-all-absent-bucket", "delete-topic", "grow-to-three", "sleep-alone", "edit-and-browse",
 }
 
 // allEvents returns the basic events and their combinations with the faults of the bucket.

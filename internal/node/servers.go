@@ -70,7 +70,8 @@ func (n *Node) startServer() (err error) {
 		Handover:      n.takeover, KafkaAPIs: n.links.Directory.KafkaAPIs, Problems: n.health, Audit: n.auditLog,
 		Tier: n.tierHandlers(), Mirror: n.startMirrors().Handlers(), WallClock: n.clock.Now, CheckSchemas: schemaHost.CheckBatch,
 		Lookup: lookups, Access: n.accessOperations(authorizer), DescribeNode: n.newInspector().Describe,
-		Erasure: n.erasure.Answer, Compact: n.broker.Compact, RefuseWrites: n.rollback.Refusal, Console: n.console.ServeRelayed,
+		Outdated: n.staleness.Outdated,
+		Erasure:  n.erasure.Answer, Compact: n.broker.Compact, RefuseWrites: n.rollback.Refusal, Console: n.console.ServeRelayed,
 		ErasedRecords: n.erasedOperations(), Clients: api.ClientOperations(clients, n.groups.Rebalances),
 		FullOfProducers: n.broker.Usage().FullOfProducers,
 	}, newRand())

@@ -75,6 +75,9 @@ func (g *Guard) CheckCoordinator(topic string, p *metadata.Partition) error {
 	return g.CheckRead(p)
 }
 
+// Outdated reports whether CheckRead refuses consumers.
+func (g *Guard) Outdated() bool { return g.is(outdated) }
+
 // CutOff reports whether the broker has been out of contact for so long that leaders may have been replaced (staleness.O3).
 func (g *Guard) CutOff() bool { return g.is(cutOff) }
 

@@ -62,6 +62,7 @@ func (s *Service) fetch(ctx context.Context, r *Request, reply func(Reply)) {
 	fc, err := s.beginFetch(r, follower, fetchsession.Scope{
 		ACLs: s.Authorizer.ACLVersion(), Principal: r.Peer.Principal, Groups: r.Peer.Groups, Host: r.Peer.Host,
 		Replica: replica, ReplicaEpoch: replicaEpoch, Rack: q.Rack, Version: q.Version, IsolationLevel: q.IsolationLevel,
+		Outdated: s.Outdated != nil && s.Outdated(),
 	})
 	if err != nil {
 		resp := newFetchResponse(q.Version)

@@ -64,6 +64,8 @@ type Backends struct {
 	CheckSchemas broker.SchemaCheck
 	// FullOfProducers is that of broker.Usage. It may be nil.
 	FullOfProducers func() bool
+	// Outdated is that of staleness.Guard. It may be nil.
+	Outdated func() bool
 	// RefuseWrites returns an error if a topic takes no records, because the store has later ones. It may be nil.
 	RefuseWrites func(img *metadata.Image, topic string) error
 	// Tier, Mirror and ErasedRecords hold the operations of the private requests of those names.

@@ -144,6 +144,9 @@ type Scope struct {
 	Host         string
 	Replica      int32
 	ReplicaEpoch int64
+	// Outdated is set while the broker refuses consumers because it gets no metadata. No replica changes then, so a consumer whose
+	// partitions are all idle would otherwise wait here, while its records go to a new leader.
+	Outdated bool
 	// The rest are fields of the request.
 	Rack           string
 	Version        int16

@@ -94,6 +94,10 @@ var erasureRequests = []erasureRequest{
 		records: recordsOf("alice=theirs", "Alice=theirs", "bob=kept"), want: "exit 0, warning, data stay",
 	},
 	{
+		name: "an absent key of a thousand digits", level: 4, command: "key", selector: "--file FILE", file: "alice\n" + strings.Repeat("0", 1022) + "7\n",
+		records: recordsOf("alice=theirs", "k7=kept", "8=kept"), want: "exit 0",
+	},
+	{
 		name: "a blanked row", level: 6, command: "key", selector: byCustomer,
 		records: recordsOf(theirOrder, otherOrder, `o1={"customer_id":null,"of":"kept"}`), want: "exit 0, warning",
 	},

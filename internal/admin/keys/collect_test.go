@@ -135,6 +135,8 @@ func TestMatchesAndDoubts(t *testing.T) {
 		"neither field nor key": {orKey(fields("id=7")), keys{`{"sku":"s7"}`}, "form"},
 
 		"number with a label":   {whole("7"), keys{"customer-7"}, "near"},
+		"padded, with a label":  {whole("0007"), keys{"k7"}, "near"},
+		"too long for a number": {whole("alice", strings.Repeat("0", 1022)+"7"), keys{"alice", "k7", "7"}, "0"},
 		"field with a label":    {fields("id=7"), keys{`{"id":"C007"}`}, "near"},
 		"UUID with a label":     {whole(uuid), keys{"user_" + uuid}, "near"},
 		"other labeled numbers": {whole("7"), keys{"customer-70", "-7", "a7b7"}, ""},

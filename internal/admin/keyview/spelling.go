@@ -106,6 +106,9 @@ func plainNumber(literal string) string {
 // around a number, and the way in which a time is written.
 func fold(text string) string {
 	text = strings.TrimFunc(strings.ToLower(norm.NFKC.String(text)), isPadding)
+	if len(text) > maxIDBytes { // Nothing pads a number that far. Otherwise a thousand zeros and a 7 would resemble the key k7.
+		return text
+	}
 	if whole, fraction, _ := strings.Cut(text, "."); isInteger(whole) && strings.Trim(fraction, "0") == "" {
 		for text = whole; len(text) > 1 && text[0] == '0'; {
 			text = text[1:]

@@ -128,6 +128,7 @@ func (s *site) runJob(name, input, output string, count int) {
 // The command, a leader or the controller is killed, in the quiet period or as soon as the first topic is promoted.
 func (c *trial) interruptedPromotions() {
 	g := startTarget(c.t, kafka.Options{Nodes: 3}, "min.insync.replicas=2", "broker.session.timeout.ms=4000", "broker.heartbeat.interval.ms=500")
+	c.kafka.create(c.prefix+"unpromoted", 1, "") // A mirror copies no new topics once it has none left to promote.
 	g.run(createMirror, c.source.fast.Addr().String(), c.selection())
 	for _, victim := range []string{"command", "leader", "controller"} {
 		for _, early := range []bool{true, false} {

@@ -19,6 +19,7 @@ type member struct {
 	mu struct {
 		sync.Mutex
 		cmd     *exec.Cmd
+		started time.Time
 		stopped bool
 		// ended counts its own exits, killed the times that it was killed.
 		ended, killed int
@@ -74,7 +75,7 @@ func (m *member) run() bool {
 		fmt.Fprintln(out, err)
 		return true
 	}
-	m.mu.cmd, m.mu.meant = cmd, false
+	m.mu.cmd, m.mu.started, m.mu.meant = cmd, time.Now(), false
 	m.mu.Unlock()
 	err = cmd.Wait()
 	m.mu.Lock()
@@ -98,6 +99,18 @@ func (m *member) signal(s syscall.Signal) {
 	}
 	m.mu.meant = m.mu.meant || s == syscall.SIGKILL
 	_ = syscall.Kill(-m.mu.cmd.Process.Pid, s) // it may have ended just now
+}
+
+// describe says how long the process has run, and quotes the end of the log of all its starts.
+func (m *member) describe() string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	log, err := os.ReadFile(m.log)
+	if err != nil {
+		log = []byte(err.Error())
+	}
+	return fmt.Sprintf("%s was last started %s ago, was killed %d times and has ended by itself %d times; its log ends with:\n%s",
+		m.name, time.Since(m.mu.started).Round(time.Second), m.mu.killed, m.mu.ended, end(string(log)))
 }
 
 // stop kills all processes for good and returns how often members had ended by themselves, and how often they were killed before.

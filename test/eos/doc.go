@@ -14,5 +14,7 @@
 //	ledger    pure: whether that is what exactly once gives                                    (ledger.go)
 //
 // A run passes when every input record has had its effect once and in order, the group's offsets stand at the end of the
-// input, and no transaction is left open, all within a bounded time after the last fault.
+// input, and no transaction is left open, all within a bounded time after the last fault. It is inconclusive, and fails too, if it
+// runs out of that time on an overloaded machine, or if nothing was committed during the faults. A failed run prints what each client
+// was doing, and keeps the logs of all processes (evidence.go).
 package main

@@ -41,7 +41,7 @@ func main() {
 	flag.Uint64Var(&o.seed, "seed", uint64(time.Now().UnixNano()), "chooses the faults and their moments")
 	flag.IntVar(&o.rate, "rate", 2000, "records per second of the input")
 	flag.BoolVar(&o.calm, "calm", false, "no faults, to try a client")
-	flag.StringVar(&o.keep, "keep", "", "folder for the files of brokers and clients of runs that fail; they are removed unless it is set")
+	flag.StringVar(&o.keep, "keep", "", "folder for the disks of the brokers of runs that fail; the logs are kept in any case")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()

@@ -74,6 +74,13 @@ func source(name string) (string, error) {
 	return filepath.Join(root, "test", "eos", "clients", name), err
 }
 
+// javaClient prepares a JVM whose log says what the client does. By default it has only errors, and a client that is stuck has none.
+func javaClient(ctx context.Context, classpath, class string, args ...string) *exec.Cmd {
+	cmd := kafka.Java(ctx, classpath, class, args...)
+	cmd.Env = append(os.Environ(), "_JAVA_OPTIONS=-Dlog4j2.level=INFO") // This variable overrides the command line.
+	return cmd
+}
+
 // prepareJava compiles a class of the folder clients.
 func prepareJava(class string, install func(ctx context.Context, version string) (string, error), moreArgs ...string) func(context.Context, string) (func([]string) *exec.Cmd, error) {
 	return func(ctx context.Context, dir string) (func([]string) *exec.Cmd, error) {
@@ -91,7 +98,7 @@ func prepareJava(class string, install func(ctx context.Context, version string)
 			return nil, fmt.Errorf("compile %s: %w\n%s", file, err, out)
 		}
 		return func(args []string) *exec.Cmd {
-			cmd := kafka.Java(context.Background(), classpath, class, append(args, moreArgs...)...)
+			cmd := javaClient(context.Background(), classpath, class, append(args, moreArgs...)...)
 			cmd.Dir = dir
 			return cmd
 		}, nil
@@ -114,7 +121,7 @@ func preparePython(ctx context.Context, _ string) (func([]string) *exec.Cmd, err
 func prepareCopier(ctx context.Context, _ string) (func([]string) *exec.Cmd, error) {
 	libs, err := kafka.Install(ctx, kafka.DefaultVersion)
 	return func(args []string) *exec.Cmd {
-		return kafka.Java(context.Background(), filepath.Join(libs, "*"), "org.apache.kafka.tools.TransactionalMessageCopier",
+		return javaClient(context.Background(), filepath.Join(libs, "*"), "org.apache.kafka.tools.TransactionalMessageCopier",
 			"--broker-list", args[0], "--input-topic", args[1], "--input-partition", "-1", "--output-topic", args[2], "--consumer-group", args[3],
 			"--transactional-id", args[4], "--transaction-timeout", fmt.Sprint(transactionTimeout.Milliseconds()), "--transaction-size", "500",
 			"--group-mode", "--use-group-metadata", "--enable-random-aborts")

@@ -111,7 +111,7 @@ func (s *scene) awaitProcessed(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("the group has read %s only", missing)
+			return s.stalled(ctx, group, fmt.Errorf("the group has read %s only", missing))
 		case <-time.After(200 * time.Millisecond):
 		}
 	}

@@ -10,13 +10,13 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/test/compat/kafka"
+	"github.com/kbroker/kbroker/test/internal/kit"
 )
 
 const (
@@ -64,8 +64,8 @@ func trial(ctx context.Context, w *kafka.Workspace, p program, o options) (err e
 		return err
 	}
 	defer func() {
-		if err != nil && o.keep != "" {
-			err = errors.Join(err, s.keepFiles())
+		if err != nil {
+			err = errors.Join(err, s.keepEvidence())
 		}
 		err = errors.Join(err, s.cluster.Close())
 	}()
@@ -109,8 +109,8 @@ func (s *scene) run(ctx context.Context, start func(args []string) *exec.Cmd) (e
 	if err != nil {
 		return err
 	}
-	healed := time.Now()
-	if err := s.await(ctx, w, sent); err != nil {
+	healed, underFaults := time.Now(), w.compare(sent).records
+	if err := s.await(ctx, w, sent, healed); err != nil {
 		return err
 	}
 	s.logf("everything has arrived")
@@ -122,12 +122,15 @@ func (s *scene) run(ctx context.Context, start func(args []string) *exec.Cmd) (e
 	if err := s.verifyFinalState(ctx, sent); err != nil {
 		return err
 	}
+	if underFaults == 0 {
+		return fmt.Errorf("%w: the clients committed nothing while the faults lasted; use a calm machine or a longer time", kit.ErrInconclusive)
+	}
 	total := int64(0)
 	for _, n := range sent {
 		total += n
 	}
-	fmt.Fprintf(s.out, "  ok: %d records exactly once; complete %.1fs after the last fault; clients killed %d times, ended by themselves %d times\n",
-		total, recovery.Seconds(), killed, ended)
+	fmt.Fprintf(s.out, "  ok: %d records exactly once, %d of them during the faults; complete %.1fs after the last fault; "+
+		"clients killed %d times, ended by themselves %d times\n", total, underFaults, recovery.Seconds(), killed, ended)
 	return nil
 }
 
@@ -158,8 +161,9 @@ func (s *scene) faults(ctx context.Context, stop <-chan struct{}) error {
 	return err
 }
 
-// await returns once the output is complete or has stalled.
-func (s *scene) await(ctx context.Context, w *watcher, sent []int64) error {
+// await returns once the output is complete or has stalled. Silence during the faults does not count, because on a slow machine a
+// client is often killed again before it has started.
+func (s *scene) await(ctx context.Context, w *watcher, sent []int64, healed time.Time) error {
 	for {
 		seen := w.compare(sent)
 		switch {
@@ -167,47 +171,13 @@ func (s *scene) await(ctx context.Context, w *watcher, sent []int64) error {
 			return seen.wrong
 		case seen.missing == nil:
 			return nil
-		case seen.silent > stallTimeout:
-			return fmt.Errorf("nothing has come for %s, and not all is there: %w\n%s", stallTimeout, seen.missing, s.describeProgress(ctx))
+		case min(seen.silent, time.Since(healed)) > stallTimeout:
+			return s.stalled(ctx, group, fmt.Errorf("nothing has come for %s, and not all is there: %w", stallTimeout, seen.missing))
 		case ctx.Err() != nil:
 			return ctx.Err()
 		}
 		time.Sleep(50 * time.Millisecond)
 	}
-}
-
-// describeProgress describes the progress of a stuck run. It also makes the clients dump their threads into their logs.
-func (s *scene) describeProgress(ctx context.Context) string {
-	for _, m := range s.crew {
-		m.signal(syscall.SIGQUIT)
-	}
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
-	defer cancel()
-	var b strings.Builder
-	lags, err := s.admin.Lag(ctx, group)
-	fmt.Fprintln(&b, "group:", err)
-	for _, l := range lags.Sorted() {
-		fmt.Fprintf(&b, "  %s of %d members\n", l.State, len(l.Members))
-		for _, p := range l.Lag.Sorted() {
-			fmt.Fprintf(&b, "  %s-%d committed %d of %d, read by %s\n", p.Topic, p.Partition, p.Commit.At, p.End.Offset, clientOf(p.Member))
-		}
-	}
-	described, err := s.admin.DescribeTransactions(ctx)
-	fmt.Fprintln(&b, "transactions:", err)
-	for _, t := range described.Sorted() {
-		fmt.Fprintf(&b, "  %s %s of producer %d epoch %d since %d: %v\n", t.TxnID, t.State, t.ProducerID, t.ProducerEpoch, t.StartTimestamp, t.Topics)
-	}
-	stable, err := s.admin.ListCommittedOffsets(ctx, output)
-	fmt.Fprintln(&b, "last stable offsets:", err)
-	stable.Each(func(o kadm.ListedOffset) { fmt.Fprintf(&b, "  %s-%d %d\n", o.Topic, o.Partition, o.Offset) })
-	return b.String()
-}
-
-func clientOf(m *kadm.DescribedGroupMember) string {
-	if m == nil {
-		return "nobody"
-	}
-	return m.MemberID
 }
 
 // offsets compares what the group has committed with the input.
@@ -242,7 +212,7 @@ func (s *scene) verifyFinalState(ctx context.Context, sent []int64) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("a transaction stays open\n%s", s.describeProgress(context.WithoutCancel(ctx)))
+			return s.stalled(ctx, group, errors.New("a transaction stays open"))
 		case <-time.After(100 * time.Millisecond):
 		}
 	}
@@ -269,16 +239,4 @@ func (s *scene) reread(ctx context.Context, sent []int64, ends kadm.ListedOffset
 // logf prints a progress line with the time since the start.
 func (s *scene) logf(format string, args ...any) {
 	fmt.Fprintf(s.out, "  %6.1fs %s\n", time.Since(s.begin).Seconds(), fmt.Sprintf(format, args...))
-}
-
-// keepFiles copies what brokers and clients have left.
-func (s *scene) keepFiles() error {
-	s.crew.stop()
-	for _, n := range s.cluster.Nodes() {
-		n.Kill()
-	}
-	to := filepath.Join(s.keep, fmt.Sprintf("%s-%d", s.name, s.seed))
-	return errors.Join(
-		os.CopyFS(filepath.Join(to, "brokers"), os.DirFS(filepath.Dir(filepath.Dir(s.cluster.Nodes()[0].LogDir())))),
-		os.CopyFS(filepath.Join(to, "clients"), os.DirFS(filepath.Join(s.dir, "logs"))))
 }

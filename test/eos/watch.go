@@ -25,6 +25,8 @@ type watcher struct {
 		ends [partitions]int64
 		// seen is when the last record came.
 		seen time.Time
+		// records counts them, without the markers.
+		records int
 	}
 }
 
@@ -60,6 +62,7 @@ func (w *watcher) addLocked(r *kgo.Record) {
 	if r.Attrs.IsControl() || w.mu.wrong != nil {
 		return
 	}
+	w.mu.records++
 	if err := w.mu.ledger.add(r.Partition, string(r.Key), string(r.Value)); err != nil {
 		w.mu.wrong = fmt.Errorf("%s at offset %d: %w", w.topic, r.Offset, err)
 	}
@@ -71,12 +74,14 @@ type progress struct {
 	wrong, missing error
 	// silent is for how long nothing has come.
 	silent time.Duration
+	// records is how many have come.
+	records int
 }
 
 func (w *watcher) compare(sent []int64) progress {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return progress{w.mu.wrong, w.mu.ledger.missing(sent), time.Since(w.mu.seen)}
+	return progress{w.mu.wrong, w.mu.ledger.missing(sent), time.Since(w.mu.seen), w.mu.records}
 }
 
 // readUpTo returns once everything below the offsets was read.

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kbroker/kbroker/test/internal/kit"
 	"github.com/kbroker/kbroker/test/internal/rig"
 )
 
@@ -99,5 +100,10 @@ func (d *day) finishInTime(t task) error {
 		case <-time.After(100 * time.Millisecond):
 		}
 	}
-	return fmt.Errorf("%s: still waiting after %d rounds of the control topic: %w", t.name, rounds.Load()-first, *lastErr.Load())
+	took := rounds.Load() - first
+	err := fmt.Errorf("%s: still waiting after %d of at most %d rounds of the control topic: %w", t.name, took, t.rounds, *lastErr.Load())
+	if took <= t.rounds { // The control topic is too slow to be a yardstick.
+		return kit.Overdue(err)
+	}
+	return err
 }

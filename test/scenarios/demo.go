@@ -23,20 +23,18 @@ const minJava = 17
 
 // keepLogsOfFailure gives run a directory for logs, and copies its output into a file there. The directory stays only if run fails.
 func keepLogsOfFailure(out io.Writer, run func(out io.Writer, logs string) error) error {
-	logs, err := os.MkdirTemp("", "kbroker-demo-")
-	if err != nil {
+	return kit.KeepLogsOfFailure(func(logs string) error {
+		transcript, err := os.Create(filepath.Join(logs, "demo.log"))
+		if err != nil {
+			return err
+		}
+		defer transcript.Close()
+		err = run(io.MultiWriter(transcript, out), logs)
+		if err != nil {
+			fmt.Fprintln(transcript, err)
+		}
 		return err
-	}
-	transcript, err := os.Create(filepath.Join(logs, "demo.log"))
-	if err != nil {
-		return err
-	}
-	defer transcript.Close()
-	if err := run(io.MultiWriter(transcript, out), logs); err != nil {
-		fmt.Fprintln(transcript, err)
-		return fmt.Errorf("%w\nthe logs of this run are kept in %s", err, logs)
-	}
-	return os.RemoveAll(logs)
+	})
 }
 
 // demo plays the scenarios that have a title, first on brokers that remove by the clock and then on kbroker.

@@ -5,7 +5,7 @@
 //	make compat-kafka SHORT=1               the cases that CI runs
 //	make compat-kafka RUN=Authorizer        the classes whose name matches
 //	make compat-kafka RUN=Topic METHODS=test.*Delete.*
-//	make compat-kafka LOGS=dir              keeps the trace, the properties and the nodes' logs of each failed case
+//	make compat-kafka LOGS=dir              keeps the results, and the trace and logs of each failed case, also if the run passes
 //	make compat-kafka LEFT_OUT=1            runs nothing, and counts the methods that are left out, by reason and class
 //
 // suites.txt lists the classes. differences.txt lists the cases that fail by intention, each with its reason; any other

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/test/compat/kafka"
+	"github.com/kbroker/kbroker/test/internal/kit"
 )
 
 type options struct {
@@ -33,7 +34,7 @@ func main() {
 	flag.BoolVar(&o.short, "short", false, "only the cases that are marked short")
 	flag.BoolVar(&o.leftOut, "left-out", false, "run nothing, and count the methods that the suites leave out")
 	flag.StringVar(&o.binary, "kbroker", "", "binary to test (default: built from this tree)")
-	flag.StringVar(&o.logs, "logs", "", "directory in which the results and the files of failed cases are kept")
+	flag.StringVar(&o.logs, "logs", "", "directory for the results and the files of failed cases (default: a temporary one, which stays after a failure)")
 	flag.IntVar(&o.lanes, "lanes", 2*runtime.NumCPU(), "classes that run at the same time")
 	flag.DurationVar(&o.caseLimit, "case-limit", 5*time.Minute, "time after which a case is interrupted")
 	flag.Parse()
@@ -62,14 +63,21 @@ func run(ctx context.Context, o options, out io.Writer) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, w.Close()) }()
-	r, err := newRunner(w, o)
-	if err != nil {
-		return err
+	runWithLogsIn := func(dir string) error {
+		o.logs = dir
+		r, err := newRunner(w, o)
+		if err != nil {
+			return err
+		}
+		if o.leftOut {
+			return r.census(ctx, suites, out)
+		}
+		return runSuites(suites, expected, out, func(s suite) ([]result, error) { return r.run(ctx, s) })
 	}
-	if o.leftOut {
-		return r.census(ctx, suites, out)
+	if o.logs == "" {
+		return kit.KeepLogsOfFailure(runWithLogsIn)
 	}
-	return runSuites(suites, expected, out, func(s suite) ([]result, error) { return r.run(ctx, s) })
+	return runWithLogsIn(o.logs)
 }
 
 // runSuites goes on after a suite has broken off, and prints failures early, because a whole run is long.
@@ -90,7 +98,7 @@ func runSuites(suites []suite, expected expectations, out io.Writer, runSuite fu
 	verdict := judge(all, expected)
 	fmt.Fprint(out, verdict.details())
 	if len(verdict.failed) > 0 {
-		errs = append(errs, fmt.Errorf("%d cases failed; -logs keeps their files, and -run repeats a class", len(verdict.failed)))
+		errs = append(errs, fmt.Errorf("%d cases failed; -run repeats a class", len(verdict.failed)))
 	}
 	return errors.Join(errs...)
 }
@@ -125,9 +133,6 @@ func newRunner(w *kafka.Workspace, o options) (*runner, error) {
 	}
 	if err != nil {
 		return nil, err
-	}
-	if o.logs == "" {
-		o.logs = w.Dir()
 	}
 	if o.logs, err = filepath.Abs(o.logs); err != nil {
 		return nil, err

@@ -14,6 +14,7 @@ import (
 	"syscall"
 
 	"github.com/kbroker/kbroker/test/compat/kafka"
+	"github.com/kbroker/kbroker/test/internal/kit"
 )
 
 func main() {
@@ -54,7 +55,7 @@ func parseFlags() flags {
 	flag.StringVar(&f.binary, "binary", "", "absolute path of the kbroker to run; built from this tree unless set")
 	flag.StringVar(&f.software, "software", "kbroker", "kbroker or kafka")
 	flag.StringVar(&f.version, "version", kafka.DefaultVersion, "version of Apache Kafka")
-	flag.StringVar(&f.logs, "logs", "", "folder for what the clients print; it goes nowhere unless set")
+	flag.StringVar(&f.logs, "logs", "", "folder for what the clients print; by default a temporary one, which stays after a failure")
 	flag.IntVar(&f.atOnce, "at-once", 3, "how many clients run side by side")
 	flag.BoolVar(&f.list, "list", false, "list the clients and stop")
 	flag.BoolVar(&f.install, "install", false, "install the clients and stop; a later run then needs no network")
@@ -90,6 +91,16 @@ func run(ctx context.Context, out io.Writer) error {
 		}
 		return nil
 	}
+	if f.logs != "" {
+		return runClients(ctx, f, list, out)
+	}
+	return kit.KeepLogsOfFailure(func(dir string) error {
+		f.logs = dir
+		return runClients(ctx, f, list, out)
+	})
+}
+
+func runClients(ctx context.Context, f flags, list []client, out io.Writer) error {
 	w, err := kafka.NewWorkspace()
 	if err != nil {
 		return err

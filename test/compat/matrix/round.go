@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/test/compat/kafka"
+	"github.com/kbroker/kbroker/test/internal/kit"
 )
 
 // round is one run of the matrix.
@@ -23,7 +24,7 @@ type round struct {
 	secure  bool
 	// cases lists the cases to run. Empty means all.
 	cases []string
-	// logs is the folder for what clients print, empty for none.
+	// logs is the folder for what clients print, and for the output of the brokers of those that fail.
 	logs string
 	// out takes a line per client.
 	out io.Writer
@@ -65,16 +66,8 @@ func longestFirst(verdicts []*verdict) []*verdict {
 	return slices.SortedStableFunc(slices.Values(verdicts), func(a, b *verdict) int { return b.client.Nodes - a.client.Nodes })
 }
 
-// discardLog drops a client's output.
-type discardLog struct{ io.Writer }
-
-func (discardLog) Close() error { return nil }
-
 // log is where a client's output goes.
 func (r *round) log(c client) (io.WriteCloser, error) {
-	if r.logs == "" {
-		return discardLog{io.Discard}, nil
-	}
 	if err := os.MkdirAll(r.logs, 0o755); err != nil {
 		return nil, err
 	}
@@ -143,6 +136,9 @@ func (r *round) attempt(ctx context.Context, v *verdict, only []string) ([]resul
 	}
 	if r.options.Software == kafka.KBroker {
 		v.fault(j.checkLegacyUse())
+	}
+	if err != nil || slices.ContainsFunc(results, func(r result) bool { return r.outcome == failed }) {
+		err = errors.Join(err, kit.SaveOutput(filepath.Join(r.logs, filepath.Base(j.dir)), j.cluster.Nodes()...))
 	}
 	return results, err
 }

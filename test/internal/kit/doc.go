@@ -15,7 +15,8 @@
 //
 // Invariants:
 //
-//  1. Every wait and every command of a Cluster has a time limit. A wait that fails reports what it last saw.
+//  1. Every wait and every command of a Cluster has a time limit. A wait that fails reports what it last saw, and is
+//     inconclusive if the machine is overloaded.
 //  2. Replicas count as in sync only when all running brokers say so and agree, because any one of them may have old metadata.
 //  3. Nodes and clients end with their test. A failed test prints the last lines of each node, and keeps its whole output.
 package kit

@@ -13,6 +13,21 @@ import (
 	"github.com/kbroker/kbroker/test/compat/kafka"
 )
 
+// keptPrefix begins the name of each temporary directory with the evidence of a failure.
+const keptPrefix = "kbroker-failed-"
+
+// KeepLogsOfFailure gives a run a directory for its logs, and removes that only if the run succeeds.
+func KeepLogsOfFailure(run func(dir string) error) error {
+	dir, err := os.MkdirTemp("", keptPrefix)
+	if err != nil {
+		return err
+	}
+	if err := run(dir); err != nil {
+		return fmt.Errorf("%w\nthe logs of this run are kept in %s", err, dir)
+	}
+	return os.RemoveAll(dir)
+}
+
 // Logger is the part of a test that Report needs.
 type Logger interface{ Logf(format string, a ...any) }
 
@@ -30,7 +45,7 @@ func Report(t Logger, nodes ...*kafka.Node) (dir string) {
 		t.Logf("the output of node %s ends with:\n%s", n.Name(), n.Log())
 	}
 	quit(nodes)
-	dir, err := os.MkdirTemp("", "kbroker-failed-") // It has to outlive the test.
+	dir, err := os.MkdirTemp("", keptPrefix) // It has to outlive the test.
 	if err == nil {
 		err = SaveOutput(dir, nodes...)
 	}

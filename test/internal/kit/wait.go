@@ -61,7 +61,7 @@ func (w Wait) For(ctx context.Context, what string, attempt func(context.Context
 		}
 		last = err
 		if time.Since(begin) >= patience {
-			return fmt.Errorf("waited %s for %s: %w", patience, what, last)
+			return Overdue(fmt.Errorf("waited %s for %s: %w", patience, what, last))
 		}
 		select {
 		case <-ctx.Done():

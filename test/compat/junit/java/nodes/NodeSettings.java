@@ -78,8 +78,8 @@ final class NodeSettings {
             values.putIfAbsent("group.consumer.min.heartbeat.interval.ms", "1000");
             values.putIfAbsent("group.consumer.heartbeat.interval.ms", "1000");
         }
-        // A directory takes the place of Kafka's test plug-in for tiered storage.
-        if (given.get("remote.log.storage.manager.class.name").endsWith(".LocalTieredStorage")) {
+        // A directory takes the place of Kafka's test plug-ins for tiered storage.
+        if (given.get("remote.log.storage.manager.class.name").matches(".*\\.(LocalTieredStorage|NoOpRemoteStorageManager)")) {
             values.put("remote.log.storage.url", Files.createDirectories(Lane.currentCase().dir.resolve("tier")).toUri().toString());
         }
         values.put("http.listener", "");

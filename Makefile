@@ -158,7 +158,7 @@ vulncheck: ## known vulnerabilities in what the binary calls; needs the internet
 
 .PHONY: nightly
 nightly: FOR = 60m
-nightly: ## the slow suites that have gone longest without passing; also prints what is still owed: FOR=60m RUN='chaos|upgrade'; FOR=0 only prints
+nightly: ## the slow suites that have not passed since the product changed; writes test/nightly/results.md: FOR=60m RUN='chaos|upgrade'; FOR=0 only prints
 	@$(GO) run ./test/nightly -for $(FOR) -run '$(value RUN)'
 
 isolation: ## the largest requests of every API under a memory limit; ten connections, and a cgroup of 512 MB; needs root and half an hour: RUN=^Fetch

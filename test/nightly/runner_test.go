@@ -2,12 +2,12 @@ package main
 
 import (
 	"context"
-	"errors"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,100 +15,146 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// checkout has suites that take as long as their names say. One with any other name fails.
-type checkout struct {
-	path, commit string
-	ran          []string
-	out          strings.Builder
+// fakeProject has suites that take as long as their names say. One with any other name fails, unless it is fixed.
+type fakeProject struct {
+	list, commit, resultsFile string
+	fixed                     bool
+	out                       strings.Builder
+
+	mu    sync.Mutex
+	began time.Time
+	// ran has each suite that was started, with the minutes until then if there were any.
+	ran []string
 }
 
-func withCheckout(t *testing.T, test func(*testing.T, *checkout)) {
-	synctest.Test(t, func(t *testing.T) { test(t, &checkout{path: filepath.Join(t.TempDir(), "results"), commit: "first"}) })
+func withProject(t *testing.T, list string, test func(*testing.T, *fakeProject)) {
+	synctest.Test(t, func(t *testing.T) {
+		test(t, &fakeProject{list: strings.ReplaceAll(list, " ", "\n"), commit: "first", resultsFile: filepath.Join(t.TempDir(), "results.md")})
+	})
 }
 
-func (c *checkout) make(ctx context.Context, suite string) error {
-	c.ran = append(c.ran, suite)
-	if suite == "commits" {
-		c.commit = "another"
-		return nil
+func (p *fakeProject) suites() ([]suite, error)                { return parseSuites(p.list) }
+func (p *fakeProject) head() (string, error)                   { return p.commit, nil }
+func (p *fakeProject) isCurrent(_ suite, passedOn string) bool { return passedOn == p.commit }
+
+func (p *fakeProject) make(ctx context.Context, s suite, _ string) error {
+	p.mu.Lock()
+	p.ran = append(p.ran, s.name+"@"+strings.TrimSuffix(time.Since(p.began).String(), "0s"))
+	p.mu.Unlock()
+	takes, err := time.ParseDuration(s.name)
+	if p.fixed {
+		err = nil
 	}
-	takes, err := time.ParseDuration(suite)
 	select {
 	case <-time.After(takes):
 		return err
 	case <-ctx.Done():
-		return errors.New("killed")
+		return nil // A suite may end well when it is asked to stop.
 	}
 }
 
-func (c *checkout) runForAnHour(t *testing.T, suites, want string) error {
+func (p *fakeProject) runFor(t *testing.T, budget time.Duration, want string) error {
 	t.Helper()
-	c.ran = nil
-	c.out.Reset()
-	r := runner{path: c.path, out: &c.out, commit: func() (string, error) { return c.commit, nil }, make: c.make}
-	err := r.run(t.Context(), strings.Fields(suites), time.Hour)
-	require.Equal(t, want, strings.Join(c.ran, " "))
+	p.ran, p.began = nil, time.Now()
+	p.out.Reset()
+	r := runner{project: p, resultsFile: p.resultsFile, selection: regexp.MustCompile(""), out: &p.out}
+	err := r.run(t.Context(), budget)
+	require.ElementsMatch(t, strings.Fields(want), p.ran)
 	return err
 }
 
-func TestShortRunsAddUp(t *testing.T) {
-	withCheckout(t, func(t *testing.T, c *checkout) {
-		const suites = "90m 40m 30m 10m"
-		for _, want := range []string{"90m", "40m 30m", "30m 10m", ""} {
-			require.NoError(t, c.runForAnHour(t, suites, want))
-		}
-		require.Contains(t, c.out.String(), "3 of 4 suites have passed on first")
-		require.Contains(t, c.out.String(), "90m  has never passed, needs at least FOR=76m")
+func (p *fakeProject) table(t *testing.T) string {
+	text, err := os.ReadFile(p.resultsFile)
+	require.NoError(t, err)
+	return strings.TrimPrefix(string(text), resultsHeading)
+}
 
-		c.commit = "second"
-		require.NoError(t, c.runForAnHour(t, suites, "40m 10m"))
-		require.Contains(t, c.out.String(), "30m  last passed on first")
-		c.commit = "third"
-		require.NoError(t, c.runForAnHour(t, suites, "30m 10m"))
+func TestShortRunsAddUp(t *testing.T) {
+	withProject(t, "[alone] 90m 40m 30m 10m", func(t *testing.T, p *fakeProject) {
+		for _, want := range []string{"90m@", "40m@ 30m@40m", "30m@ 10m@30m", ""} {
+			require.NoError(t, p.runFor(t, time.Hour, want))
+		}
+		require.Contains(t, p.out.String(), "3 of 4 suites have passed since the last change that can affect them, and 1 are owed")
+		require.Equal(t, "| `10m` | first | 2000-01-01 | 10 |  |\n| `30m` | first | 2000-01-01 | 30 |  |\n| `40m` | first | 2000-01-01 | 40 |  |\n"+
+			"| `90m` |  |  |  | The last run was stopped after 60 minutes. |\n", p.table(t))
+
+		time.Sleep(24 * time.Hour)
+		p.commit = "second"
+		require.NoError(t, p.runFor(t, time.Hour, "40m@ 10m@40m"))
+		require.Contains(t, p.out.String(), "30m  It last passed on first (2000-01-01), in 30 minutes.")
+		p.commit = "third"
+		require.NoError(t, p.runFor(t, time.Hour, "30m@ 10m@30m"))
+	})
+}
+
+func TestOnlyTwoSuitesThatSuitEachOtherRunAtOnce(t *testing.T) {
+	withProject(t, "[computing] 10m 11m [waiting] 3m 4m 20m 2m [alone] 5m 6m", func(t *testing.T, p *fakeProject) {
+		require.NoError(t, p.runFor(t, time.Hour, "10m@ 3m@ 4m@3m 20m@7m 11m@10m 2m@21m 5m@27m 6m@32m"))
 	})
 }
 
 func TestAFailedSuiteStaysOwedAndLetsTheOthersRun(t *testing.T) {
-	withCheckout(t, func(t *testing.T, c *checkout) {
-		require.ErrorContains(t, c.runForAnHour(t, "broken 1m", "broken 1m"), "make broken has failed")
-		require.Contains(t, c.out.String(), "broken  has never passed, FAILED on first")
-		require.Error(t, c.runForAnHour(t, "broken 1m 2m", "2m broken"))
+	withProject(t, "[alone] broken 1m", func(t *testing.T, p *fakeProject) {
+		require.ErrorContains(t, p.runFor(t, time.Hour, "broken@ 1m@"), "make broken has not passed")
+		require.Contains(t, p.out.String(), "broken  It has never passed. The last run did not pass, on first.")
+		p.list += "\n2m"
+		require.Error(t, p.runFor(t, time.Hour, "2m@ broken@2m"))
+		p.fixed = true
+		require.NoError(t, p.runFor(t, time.Hour, "broken@"))
+		require.NotContains(t, p.table(t), "did not pass")
 	})
 }
 
-func TestAResultDoesNotCountIfTheCheckoutChanged(t *testing.T) {
-	withCheckout(t, func(t *testing.T, c *checkout) {
-		require.ErrorContains(t, c.runForAnHour(t, "commits 1m", "commits"), "does not count")
-		require.NoFileExists(t, c.path)
+func TestAFailureCountsMoreThanAnEarlierPassAndALaterStop(t *testing.T) {
+	withProject(t, "[alone] 30m", func(t *testing.T, p *fakeProject) {
+		const row = "| `30m` | first | 1999-12-31 | 5 | The last run did not pass, on first. |\n"
+		require.NoError(t, os.WriteFile(p.resultsFile, []byte(row), 0o644))
+		require.NoError(t, p.runFor(t, 10*time.Minute, "30m@"))
+		require.Equal(t, row, p.table(t))
 	})
 }
 
-func TestSuitesDoNotInheritTheSelection(t *testing.T) {
-	environment := []string{"PATH=/bin", "RUN=chaos", "CLIENTS=kcat", "MAKEFLAGS= -- CLIENTS=kcat"}
-	require.Equal(t, []string{"PATH=/bin"}, withoutMakeVariables(environment, " -- CLIENTS=kcat"))
+func TestASuiteThatCannotRunIsNeitherOwedNorPassed(t *testing.T) {
+	withProject(t, "[waiting] offline 1m", func(t *testing.T, p *fakeProject) {
+		const rows = "| `offline` | | | | Cannot run here: it needs the internet. |\r\n| `removed` | first | 1999-12-31 | 5 | |\r\n"
+		require.NoError(t, os.WriteFile(p.resultsFile, []byte(rows), 0o644))
+		require.NoError(t, p.runFor(t, time.Hour, "1m@"))
+		require.Contains(t, p.out.String(), "1 of 2 suites have passed since the last change that can affect them, and 0 are owed")
+		require.Contains(t, p.out.String(), "offline  It has never passed. Cannot run here: it needs the internet.")
+		require.Equal(t, "| `1m` | first | 2000-01-01 | 1 |  |\n| `offline` |  |  |  | Cannot run here: it needs the internet. |\n", p.table(t))
+	})
 }
 
-func TestEverySuiteIsATarget(t *testing.T) {
+func TestADamagedTableIsNotOverwritten(t *testing.T) {
+	withProject(t, "[waiting] 1m", func(t *testing.T, p *fakeProject) {
+		require.NoError(t, os.WriteFile(p.resultsFile, []byte("| `1m` | first |\n"), 0o644))
+		require.ErrorContains(t, p.runFor(t, time.Hour, ""), "correct or delete the row")
+	})
+}
+
+func TestNoTimeRunsAndWritesNothing(t *testing.T) {
+	withProject(t, "[waiting] 1m", func(t *testing.T, p *fakeProject) {
+		require.NoError(t, p.runFor(t, 0, ""))
+		require.Contains(t, p.out.String(), "1 are owed")
+		require.NoFileExists(t, p.resultsFile)
+	})
+}
+
+func TestEverySuiteIsATargetAndEveryResultHasASuite(t *testing.T) {
 	var rules string
 	for _, name := range []string{"../../Makefile", "../compat/compat.mk"} {
 		text, err := os.ReadFile(name)
 		require.NoError(t, err)
 		rules += string(text)
 	}
-	for _, suite := range selectSuites(regexp.MustCompile("")) {
-		require.True(t, strings.Contains(rules, "\n"+strings.Fields(suite)[0]+":"), suite)
-	}
-}
-
-func TestTheResultsThatASuiteRecordsAreNoChange(t *testing.T) {
-	t.Chdir(t.TempDir())
-	const script = `git init -q && mkdir -p test/compat/matrix && touch test/compat/matrix/results.md main.go && git add . &&
-		git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qm first`
-	require.NoError(t, exec.Command("sh", "-c", script).Run())
-	require.NoError(t, os.WriteFile("test/compat/matrix/results.md", []byte("new"), 0o644))
-	_, err := cleanCommit()
+	suites, err := checkout("../..").suites()
 	require.NoError(t, err)
-	require.NoError(t, os.WriteFile("main.go", []byte("new"), 0o644))
-	_, err = cleanCommit()
-	require.ErrorContains(t, err, "main.go")
+	all, err := readResults("results.md")
+	require.NoError(t, err)
+	for _, s := range suites {
+		require.True(t, strings.Contains(rules, "\n"+s.target()+":"), s.name)
+	}
+	for name := range all {
+		require.True(t, slices.ContainsFunc(suites, func(s suite) bool { return s.name == name }), "delete the result of %s, which is no suite", name)
+	}
 }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/broker/logdir"
+	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
@@ -39,15 +41,49 @@ func (w *world) loseCheckpoints(n *node) func() {
 		return nil
 	}
 	emptied := w.chance(500)
+	names, _ := vfs.ReadNames(n.data, logDir)
+	if w.powerFails && n.hasOnlyLogsLikeKafkas(names) { // Without its checkpoints, the node would refuse the directory and not start.
+		return restart
+	}
 	w.note(n, "loses its checkpoints; empty files are left: %t", emptied)
-	files, _ := n.data.ReadDir(logDir)
-	for _, f := range files {
-		path := filepath.Join(logDir, f.Name())
+	w.withoutCheckpoints = append(w.withoutCheckpoints, directoryListing{n.id, names})
+	for _, name := range names {
+		path := filepath.Join(logDir, name)
 		if strings.HasSuffix(path, "-checkpoint") && n.data.Remove(path) == nil && emptied {
 			_ = vfs.WriteFileAtomic(n.data, path, nil) // On a full disk, the file stays missing.
 		}
 	}
 	return restart
+}
+
+// hasOnlyLogsLikeKafkas reports whether some folders have records, and none has a summary. A power failure can take those of new logs.
+func (n *node) hasOnlyLogsLikeKafkas(folders []string) (withRecords bool) {
+	for _, folder := range folders {
+		path := filepath.Join(logDir, folder)
+		files, err := vfs.ReadNames(n.data, path)
+		for _, name := range files {
+			if _, isSummary := seglog.ParseSummary(name); isSummary {
+				return false
+			}
+		}
+		withRecords = withRecords || (err == nil && logdir.HasRecords(n.data, path))
+	}
+	return withRecords
+}
+
+// directoryListing has the names in a node's log directory at some moment.
+type directoryListing struct {
+	node  int32
+	names []string
+}
+
+// mayLookLost reports whether a replica had no folder yet when its node lost the checkpoints. The node then cannot tell that it
+// never had one, so an election has to report that records may be lost. The streams still check that none are.
+func (w *world) mayLookLost(tp model.TopicPartition) bool {
+	p := w.image.Partition(tp)
+	return p != nil && slices.ContainsFunc(w.withoutCheckpoints, func(l directoryListing) bool {
+		return slices.Contains(p.Replicas, l.node) && !slices.Contains(l.names, tp.String())
+	})
 }
 
 // removeAndAddAgain takes a partition away from a node that is down, and gives it back just before the node returns.

@@ -93,7 +93,7 @@ func printCensus(methods map[testMethod]string, reasons map[string]string, out i
 		case "unloadable":
 			heading = "classes cannot be loaded from the installed jars, so their methods are not counted."
 		case "flaky":
-			heading = leftOut + "Kafka marks them as flaky."
+			heading = leftOut + "Kafka marks them as flaky, or has disabled them."
 		default:
 			heading = leftOut + cmp.Or(reasons[m.class+"."+m.name], reasons[m.class], unexplained)
 		}

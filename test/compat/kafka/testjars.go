@@ -50,7 +50,9 @@ var testJars = map[string][]artifact{
 		[]artifact{jar("org.apache.logging.log4j", "log4j-slf4j-impl", "2.25.1"), jar("org.apache.logging.log4j", "log4j-core", "2.25.1")}),
 	"4.0": slices.Concat(
 		kafkaJars("4.0.1", "", "kafka_2.13"),
-		kafkaJars("4.0.1", "test", "kafka_2.13", "kafka-clients", "kafka-server-common", "kafka-metadata", "kafka-storage", "kafka-server")),
+		kafkaJars("4.0.1", "test", "kafka_2.13", "kafka-clients", "kafka-server-common", "kafka-metadata", "kafka-storage",
+			"kafka-storage-api", "kafka-server"),
+		[]artifact{jar("org.apache.logging.log4j", "log4j-core", "2.25.1")}),
 	"3.9": slices.Concat(
 		kafkaJars("3.9.1", "", "kafka_2.13", "kafka-tools", "kafka-streams", "kafka-streams-test-utils"),
 		kafkaJars("3.9.1", "test", "kafka_2.13", "kafka-streams", "kafka-clients", "kafka-server-common")),

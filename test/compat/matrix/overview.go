@@ -59,22 +59,22 @@ Streams with kbroker in place of Kafka's nodes. It takes about an hour on two co
 because of [intended differences](../../test/compat/junit/differences.txt). Another 68 need Kafka's internals, such
 as its Java objects or plug-ins.
 
-A test method has one or more cases. The published jars have 2,167 methods that appear to need a cluster, and 1,678 of them are run.
-` + "`make compat-kafka LEFT_OUT=1`" + ` lists the other 489 by reason and class:
+A test method has one or more cases. The published jars have 2,172 methods that appear to need a cluster, and 1,720 of them are run.
+` + "`make compat-kafka LEFT_OUT=1`" + ` lists the other 452 by reason and class:
 
 | Methods | Why they are left out |
 |---|---|
-| 15 | Kafka marks them as flaky. |
-| 123 | They ask nothing of a broker: they test a Java class of Kafka, or run Streams on its test driver. |
+| 22 | Kafka marks them as flaky, or has disabled them. |
+| 125 | They ask nothing of a broker: they test a Java class of Kafka, or run Streams on its test driver. |
 | 100 | They load a Java plug-in into the broker: a principal builder, authorizer, policy, metrics reporter or storage manager. |
 | 68 | They read or change the Java objects or meters of Kafka's broker, as the tests of quotas and failed disks do. |
 | 14 | They depend on timing, a mock clock or a log of the JVM, or need a setup that these clusters lack. |
+| 11 | They are from Kafka 4.0, and 4.4 has the same checks under other names, which are run. |
 | 67 | Not tried: they test the REST API, plug-ins, metrics or local stores of Connect or Streams. |
 | 45 | Not tried: the same methods run with other settings, such as without a tier or with another way to authenticate. |
-| 57 | Not tried, although they may be able to run. Most test the configs of tiered topics, the admin client or dynamic configuration. |
 
-The [reasons](../../test/compat/junit/leftout.txt) are model-labelled from what the tests' bytecode calls, not from runs.
-Another 17 classes are not counted, because they need jars that are not published or not installed.
+Most [reasons](../../test/compat/junit/leftout.txt) are model-labelled from what the tests' bytecode calls, not from runs.
+Another 15 classes are not counted, because they need jars that are not published or not installed.
 `
 
 // overview is docs/reference/compatibility.md. It has one row for each product, however many suites test it.

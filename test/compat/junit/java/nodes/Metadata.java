@@ -4,6 +4,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Properties;
 import java.util.concurrent.TimeUnit;
+import kafka.server.KafkaConfig;
 import org.apache.kafka.common.DirectoryId;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.config.ConfigResource;
@@ -117,6 +118,12 @@ public final class Metadata {
             }
         }
         return config;
+    }
+
+    /** Returns the settings that are in effect on the broker that was made from a KafkaConfig. Secrets are missing. */
+    public static Properties brokerSettings(KafkaConfig config) {
+        Node broker = Node.withConfig(config);
+        return config(broker, new ConfigResource(ConfigResource.Type.BROKER, Integer.toString(broker.id)), false);
     }
 
     /** Returns the running brokers of the cluster to which a Java or Scala collection of servers belongs. */

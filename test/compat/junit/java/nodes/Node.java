@@ -17,6 +17,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import kafka.server.KafkaConfig;
 import kafka.server.SharedServer;
 import org.apache.kafka.common.message.MetadataRequestData;
 import org.apache.kafka.common.message.MetadataResponseData;
@@ -58,6 +59,11 @@ public final class Node {
 
     static Node of(SharedServer shared) {
         return ALL.computeIfAbsent(shared, Node::new);
+    }
+
+    /** Returns the node whose BrokerServer has this very object as its config. */
+    static Node withConfig(KafkaConfig config) {
+        return ALL.values().stream().filter(node -> node.shared.brokerConfig() == config).findFirst().orElseThrow();
     }
 
     private Node(SharedServer shared) {

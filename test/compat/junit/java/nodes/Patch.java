@@ -15,6 +15,7 @@ import javassist.ClassPool;
 import javassist.CodeConverter;
 import javassist.CtClass;
 import javassist.CtMethod;
+import javassist.CtNewMethod;
 import javassist.Modifier;
 import javassist.NotFoundException;
 import javassist.expr.ExprEditor;
@@ -37,6 +38,7 @@ public final class Patch {
     private static final String TEST_UTILS = "kafka.utils.TestUtils$";
     private static final String HARNESS = "kafka.integration.KafkaServerTestHarness";
     private static final String SHARED_SERVER = "kafka.server.SharedServer";
+    private static final String RECONFIGURATION = "kafka.server.DynamicBrokerReconfigurationTest";
 
     private final ClassPool pool = ClassPool.getDefault();
     private final Set<CtClass> changed = new HashSet<>();
@@ -48,11 +50,16 @@ public final class Patch {
         Patch patch = new Patch();
         patch.replaceServers();
         patch.replaceWaits();
+        patch.describeDynamicSettings();
         patch.removeChecksOfTheJvm();
         patch.separateLanes();
         patch.saveTime();
         // The test kit turns on API versions that are still in development.
         patch.replace("kafka.server.GroupCoordinatorBaseRequestTest", "isUnstableApiEnabled", "return false;");
+        // This setup creates a topic as a user without rights. Kafka allows it because the test's controller has no authorizer,
+        // while kbroker also checks a request on the broker. The test does not use the topic.
+        patch.add("kafka.server.DescribeUserScramCredentialsRequestNotAuthorizedTest",
+            "public void doSetup(org.junit.jupiter.api.TestInfo test, boolean withOffsetsTopic) { super.doSetup(test, false); }");
         for (CtClass type : patch.changed) {
             type.writeFile(arguments[0]);
         }
@@ -94,6 +101,20 @@ public final class Patch {
         }
         replace(TEST_UTILS, "ensureConsistentKRaftMetadata", "shim.Quorum.awaitConsistentMetadata($1);");
         replace(TEST_UTILS, "verifyTopicDeletion", "shim.Metadata.awaitDeletion($args[$args.length - 1], $1);");
+    }
+
+    /** This test looks for its changes in the broker's KafkaConfig, which has only the static settings here. */
+    private void describeDynamicSettings() throws CannotCompileException, NotFoundException {
+        CtClass test = pool.get(RECONFIGURATION);
+        test.instrument(new ExprEditor() {
+            @Override
+            public void edit(MethodCall call) throws CannotCompileException {
+                if (call.getClassName().equals("kafka.server.KafkaConfig") && call.getMethodName().equals("originals")) {
+                    call.replace("$_ = shim.Metadata.brokerSettings($0);");
+                }
+            }
+        });
+        changed.add(test);
     }
 
     /** These checks read meters or private fields of the JVM in which they expect the broker. The rest of their tests applies. */
@@ -163,10 +184,17 @@ public final class Patch {
         for (CtMethod close : methods(TEST_KIT + "KafkaClusterTestKit", "close")) {
             close.insertBefore("shim.Node.endCluster($0.nodes().clusterId());");
         }
-        for (CtMethod tearDown : methods(HARNESS, "tearDown")) {
-            tearDown.insertBefore("shim.Node.endCluster($0.controllerServer().clusterId());");
+        for (String harness : List.of(HARNESS, RECONFIGURATION)) {
+            for (CtMethod tearDown : methods(harness, "tearDown")) {
+                tearDown.insertBefore("shim.Node.endCluster($0.controllerServer().clusterId());");
+            }
         }
         replace("org.apache.kafka.test.TestSslUtils", "generateKeyPair", "return shim.Keys.pair($1);");
+        // Each method would run once for each group protocol, on which the changes of a broker's settings do not depend.
+        for (CtMethod protocols : methods("kafka.server.QuorumTestHarness", "getTestGroupProtocolParametersAll")) {
+            add(RECONFIGURATION, "public static java.util.stream.Stream %2$s() { return %1$s.%2$s().limit(1L); }"
+                .formatted(protocols.getDeclaringClass().getName(), protocols.getName()));
+        }
         // Connect's search of the whole class path for plug-ins takes minutes.
         replace("org.apache.kafka.connect.runtime.WorkerConfig", "pluginDiscovery",
             "return org.apache.kafka.connect.runtime.isolation.PluginDiscoveryMode.SERVICE_LOAD;");
@@ -175,6 +203,15 @@ public final class Patch {
     private void replace(String className, String name, String body) throws CannotCompileException {
         for (CtMethod method : methods(className, name)) {
             method.setBody("{" + body + "}");
+        }
+    }
+
+    /** Adds a method that takes the place of an inherited one. */
+    private void add(String className, String source) throws CannotCompileException {
+        CtClass type = pool.getOrNull(className);
+        if (type != null) {
+            type.addMethod(CtNewMethod.make(source, type));
+            changed.add(type);
         }
     }
 

@@ -50,7 +50,7 @@ final class Replicas {
         return directory(broker, tp).map(dir -> Stubs.of(Release.LOG, (method, arguments) -> switch (method) {
             case "dir" -> dir;
             case "parentDir" -> dir.getParent();
-            case "config" -> new LogConfig(Metadata.config(broker, new ConfigResource(ConfigResource.Type.TOPIC, tp.topic()), false));
+            case "config" -> config(broker, tp.topic());
             case "logStartOffset" -> offset(broker, tp, ListOffsetsRequest.EARLIEST_TIMESTAMP);
             case "logEndOffset" -> offset(broker, tp, ListOffsetsRequest.LATEST_TIMESTAMP);
             case "highWatermark" -> highWatermark(broker, tp);
@@ -59,6 +59,11 @@ final class Replicas {
                 Stubs.of(ProducerStateManager.class, (m, a) -> m.equals("activeProducers") ? producers(broker, tp) : null);
             default -> null;
         }));
+    }
+
+    private static LogConfig config(Node broker, String topic) {
+        ConfigResource resource = new ConfigResource(ConfigResource.Type.TOPIC, topic);
+        return new LogConfig(Metadata.config(broker, resource, false), Metadata.config(broker, resource, true).stringPropertyNames());
     }
 
     /** A move between log directories ends with two renames, and between them no directory has the partition's name. */

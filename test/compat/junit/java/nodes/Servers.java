@@ -121,6 +121,7 @@ public final class Servers {
         return Stubs.of(KafkaApis.class, (method, arguments) -> switch (method) {
             case "authorizer", "authorizerPlugin", "metadataCache" -> get(server, node, method, arguments);
             case "brokerId" -> node.id;
+            case "clusterId" -> node.clusterId;
             case "isConsumerGroupProtocolEnabled" ->
                 node.given.values.getOrDefault("group.coordinator.rebalance.protocols", "consumer").contains("consumer")
                     && Metadata.features(node).find("group.version") != null;

@@ -53,7 +53,7 @@ public final class Census {
     }
 
     private static String status(MethodSource method, List<String> patterns) {
-        if (Runner.hasAnnotation(method, "Flaky")) {
+        if (Runner.hasAnnotation(method, "Flaky|Disabled")) {
             return "flaky";
         }
         if (patterns.isEmpty()) {

@@ -68,7 +68,9 @@ and include its write.
 
 ## Where Kafka wins
 
-- On one node, with small compressed records or large uncompressed ones, the lead in CPU time can vanish, and Kafka can reach the higher rate.
+- On one node, small compressed records and large uncompressed ones cost up to a tenth more CPU time, and Kafka can reach the higher rate.
+- Reading a backlog without TLS costs more CPU time on this machine, although it cost less on [another](../../` + resultsPage + `#the-read-side).
+- A write that is synced takes a little longer than one that Kafka does not sync.
 - Compacting a single [small log](../../` + resultsPage + `#small-logs) writes more bytes than on Kafka.
 `
 	idleMemory = `

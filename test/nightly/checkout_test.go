@@ -75,7 +75,19 @@ func TestASuiteRunsOnTheCommitAndLeavesItsOutput(t *testing.T) {
 
 	err = c.make(t.Context(), suite{name: "mirror CODE=1"}, commit)
 	require.ErrorContains(t, err, "selected: .")
-	require.ErrorContains(t, err, "bin/nightly/mirror_CODE=1.log")
+	require.ErrorContains(t, err, "bin/nightly/mirror_CODE=1.failed.log")
+}
+
+func TestTheOutputOfAFailureOutlastsTheNextRun(t *testing.T) {
+	c := newCheckout(t)
+	broken := commitFile(t, c, "Makefile", "race:\n\t@echo the cause; yes 'ok  \tpackage' | head -100; exit 1\n", "Add a suite")
+	require.ErrorContains(t, c.make(t.Context(), suite{name: "race"}, broken), "the cause")
+
+	repaired := commitFile(t, c, "Makefile", "race:\n\t@true\n", "Repair it")
+	require.NoError(t, c.make(t.Context(), suite{name: "race"}, repaired))
+	output, err := os.ReadFile(filepath.Join(string(c), "bin/nightly/race.failed.log"))
+	require.NoError(t, err)
+	require.Contains(t, string(output), "the cause")
 }
 
 func TestSuitesDoNotInheritTheSelection(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -42,8 +43,9 @@ func (c checkout) make(ctx context.Context, s suite, commit string) error {
 	cmd := makeCommand(ctx, s)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = clone, log, log
 	failure := cmd.Run()
-	if failure != nil {
-		failure = fmt.Errorf("%s\n%w; the whole output is in %s", endOf(log.Name()), failure, log.Name())
+	if failure != nil && ctx.Err() == nil { // The suite may run again at once, which must not overwrite what explains this failure.
+		failed := kept + ".failed.log"
+		failure = errors.Join(fmt.Errorf("%s\n%w; the whole output is in %s", endOf(log.Name()), failure, failed), os.Rename(log.Name(), failed))
 	}
 	patch, err := git(clone, "diff")
 	if patch != "" {
@@ -97,8 +99,11 @@ func withoutMakeVariables(environment []string, makeFlags string) (kept []string
 	return kept
 }
 
+// endOf returns the last lines of a suite's output, without those of the packages that have passed.
 func endOf(file string) string {
 	text, _ := os.ReadFile(file) // The failure is reported with or without it.
-	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
+	lines := slices.DeleteFunc(strings.Split(strings.TrimSpace(string(text)), "\n"), func(line string) bool {
+		return strings.HasPrefix(line, "ok  \t")
+	})
 	return strings.Join(lines[max(0, len(lines)-shownLines):], "\n")
 }

@@ -269,6 +269,7 @@ func TestClientsOfAStartingBroker(t *testing.T) {
 						served <- len(resp.ApiKeys)
 						return
 					}
+					time.Sleep(100 * time.Microsecond) // Virtual time stands still while a goroutine spins, and the start has timers.
 				}
 			}()
 			w.Start()

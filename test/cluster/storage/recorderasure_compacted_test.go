@@ -110,8 +110,10 @@ func TestNoReceiptIfTheOnlyCompactedReplicaWasAwayDuringTheSearch(t *testing.T) 
 	withErasableTopic(t, func(c *harness.Cluster) {
 		compactOnlyLeader(c, "alice="+harness.MarkedValue, "alice=new", "carol=1")
 		require.NoError(c, c.Nodes[2].Stop())
-		time.AfterFunc(time.Minute, func() { _ = c.Nodes[2].Start() })
+		started := make(chan error, 1)
+		time.AfterFunc(time.Minute, func() { started <- c.Nodes[2].Start() })
 		rc, _ := eraseRecords(c, 4, "t --offset 0:1", "with different records, first at offset 0")
+		require.NoError(c, <-started)
 		require.False(c, rc.Complete)
 	})
 }

@@ -30,7 +30,7 @@ type runner struct {
 	out         io.Writer
 
 	running []suite
-	// triedOn has the commit of each suite's last start.
+	// triedOn has the commit of each suite's last start, or the latest one at the time of its failure.
 	triedOn map[suite]string
 }
 
@@ -58,7 +58,7 @@ func (r *runner) run(ctx context.Context, budget time.Duration) error {
 			failures = slices.DeleteFunc(failures, func(earlier outcome) bool { return earlier.suite == o.suite })
 			failures = append(failures, o)
 		}
-		err = errors.Join(err, r.record(o))
+		err = errors.Join(err, r.record(o), r.awaitFix(o))
 		if err == nil {
 			err = r.startWhatFits(limited, ended)
 		}
@@ -72,6 +72,14 @@ func (r *runner) run(ctx context.Context, budget time.Duration) error {
 		}
 	}
 	return errors.Join(err, ctx.Err())
+}
+
+// awaitFix keeps a suite that has failed from running again for a commit that was made before the failure was known.
+func (r *runner) awaitFix(o outcome) (err error) {
+	if o.err != nil {
+		r.triedOn[o.suite], err = r.project.head()
+	}
+	return err
 }
 
 func (r *runner) read() ([]suite, results, error) {

@@ -19,7 +19,9 @@ import (
 type fakeProject struct {
 	list, commit, resultsFile string
 	fixed                     bool
-	out                       strings.Builder
+	// commitMeanwhile is the commit that is made while a suite runs, if any.
+	commitMeanwhile string
+	out             strings.Builder
 
 	mu    sync.Mutex
 	began time.Time
@@ -41,6 +43,9 @@ func (p *fakeProject) make(ctx context.Context, s suite, _ string) error {
 	p.mu.Lock()
 	p.ran = append(p.ran, s.name+"@"+strings.TrimSuffix(time.Since(p.began).String(), "0s"))
 	p.mu.Unlock()
+	if p.commitMeanwhile != "" {
+		p.commit = p.commitMeanwhile
+	}
 	takes, err := time.ParseDuration(s.name)
 	if p.fixed {
 		err = nil
@@ -103,6 +108,15 @@ func TestAFailedSuiteStaysOwedAndLetsTheOthersRun(t *testing.T) {
 		require.NoError(t, p.runFor(t, time.Hour, "broken@"))
 		require.NotContains(t, p.table(t), "did not pass")
 	})
+}
+
+func TestACommitDuringASuiteRepeatsAPassButNoFailure(t *testing.T) {
+	for suite, want := range map[string]string{"1m": "1m@ 1m@1m", "broken": "broken@"} {
+		withProject(t, "[alone] "+suite, func(t *testing.T, p *fakeProject) {
+			p.commitMeanwhile = "second"
+			require.Equal(t, suite == "broken", p.runFor(t, time.Hour, want) != nil)
+		})
+	}
 }
 
 func TestAFailureCountsMoreThanAnEarlierPassAndALaterStop(t *testing.T) {

@@ -55,8 +55,8 @@ No suite runs this software. It uses the client protocol, so check the [differen
 ## Kafka's own tests
 
 ` + "`make compat-kafka`" + ` runs Apache Kafka's integration tests for the broker, tools, security, clients, Connect and
-Streams with kbroker in place of Kafka's nodes. It takes about an hour on two cores. 2,313 cases pass, and 51 fail
-because of [intended differences](../../test/compat/junit/differences.txt). Another 68 need Kafka's internals, such
+Streams with kbroker in place of Kafka's nodes. It takes about an hour on two cores. 2,359 cases pass, and 53 fail
+because of [intended differences](../../test/compat/junit/differences.txt). Another 71 need Kafka's internals, such
 as its Java objects or plug-ins.
 
 A test method has one or more cases. The published jars have 2,172 methods that appear to need a cluster, and 1,720 of them are run.

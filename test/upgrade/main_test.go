@@ -65,6 +65,16 @@ func forEachRelease(t *testing.T, test func(t *testing.T, r *release)) {
 	}
 }
 
+// forReleasesAtOnce is forEachRelease for stories that mostly wait. A short run shares its machine with other suites, and takes turns.
+func forReleasesAtOnce(t *testing.T, test func(t *testing.T, r *release)) {
+	forEachRelease(t, func(t *testing.T, r *release) {
+		if !testing.Short() {
+			t.Parallel()
+		}
+		test(t, r)
+	})
+}
+
 // patience bounds every wait. It only has to be long enough for a busy machine.
 const patience = kit.Patience
 

@@ -23,7 +23,7 @@ import (
 	"github.com/kbroker/kbroker/test/internal/healthreport"
 )
 
-func TestOneNode(t *testing.T) { forEachRelease(t, testOneNode) }
+func TestOneNode(t *testing.T) { forReleasesAtOnce(t, testOneNode) }
 
 func testOneNode(t *testing.T, r *release) {
 	// Without a list of voters the quorum is a dynamic one, as that of kbroker without arguments.
@@ -42,7 +42,7 @@ func testOneNode(t *testing.T, r *release) {
 	c.commit(open)
 }
 
-func TestAfterACrashOfTheRelease(t *testing.T) { forEachRelease(t, testAfterACrashOfTheRelease) }
+func TestAfterACrashOfTheRelease(t *testing.T) { forReleasesAtOnce(t, testAfterACrashOfTheRelease) }
 
 func testAfterACrashOfTheRelease(t *testing.T, r *release) {
 	c := start(t, r.binary, 1)
@@ -64,7 +64,7 @@ func testAfterACrashOfTheRelease(t *testing.T, r *release) {
 	c.commit(open)
 }
 
-func TestRollingUpgrade(t *testing.T) { forEachRelease(t, testRollingUpgrade) }
+func TestRollingUpgrade(t *testing.T) { forReleasesAtOnce(t, testRollingUpgrade) }
 
 func testRollingUpgrade(t *testing.T, r *release) {
 	c := start(t, r.binary, 3, smallSnapshots)
@@ -103,7 +103,7 @@ func testRollingUpgrade(t *testing.T, r *release) {
 }
 
 // A broker that is no controller reads the metadata by other messages, and has no metadata log that could lock the release out.
-func TestBrokerThatIsNoController(t *testing.T) { forEachRelease(t, testBrokerThatIsNoController) }
+func TestBrokerThatIsNoController(t *testing.T) { forReleasesAtOnce(t, testBrokerThatIsNoController) }
 
 func testBrokerThatIsNoController(t *testing.T, r *release) {
 	c := prepare(t, r.binary, 2, smallSnapshots)

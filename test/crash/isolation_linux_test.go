@@ -174,6 +174,9 @@ func newBystander(p *process) (bystander, [16]byte) {
 func (b bystander) round(ctx context.Context) (longest time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
+	// A write that was sent ignores its context, so it would wait forever for a broker that has ended.
+	keepOpen := context.AfterFunc(ctx, b.Close)
+	defer keepOpen()
 	admin, offsets := kadm.NewClient(b.Client), kadm.Offsets{}
 	offsets.AddOffset("other", 0, 1, -1)
 	for _, step := range []func() error{

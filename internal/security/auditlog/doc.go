@@ -8,7 +8,7 @@
 //
 // Invariants (tests cite them):
 //
-//	auditlog.AU1  Record never waits for the disk, and the memory of waiting lines is bounded.
+//	auditlog.AU1  Record never waits for the disk, and the memory of a line and of all waiting lines is bounded.
 //	auditlog.AU2  A source cannot use up another's rate limit, nor more than half of the room that is left in the queue.
 //	auditlog.AU3  No rate limit applies to a change that has or may have taken effect.
 //	auditlog.AU4  Every event that is not written is counted in a metric, and later in a line that names its source.

@@ -63,9 +63,6 @@ const (
 	Unknown Outcome = "unknown"
 )
 
-// Details holds the content of an action. Its values must be encodable as JSON, and none may be a secret.
-type Details map[string]any
-
 // Event is one line of the log.
 type Event struct {
 	Kind Kind
@@ -133,10 +130,7 @@ func (e *Event) encode(now time.Time, node int32) []byte {
 		l.ForwardedBy = &e.Caller.Broker
 	}
 	if len(e.Details) > 0 {
-		l.Details = marshal(e.Details)
-	}
-	if len(l.Details) > maxDetails {
-		l.Details = marshal(Details{"truncated": clip(string(l.Details), maxDetails)})
+		l.Details = e.Details.encode(maxDetails)
 	}
 	return marshal(l)
 }

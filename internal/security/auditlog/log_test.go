@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -246,4 +248,47 @@ func TestLinesHoldNoControlCharacters(t *testing.T) {
 	l.Close(t.Context())
 	require.Equal(t, text, d.lines(t)[0].Resource)
 	require.Equal(t, 2, strings.Count(string(d.content), `"é\\\u202e\u009b\u007f"`))
+}
+
+// A line holds only the beginning of large details, so the rest must cost no memory. In JSON a control character takes six bytes.
+func TestLargeDetailsAreCutBeforeTheyAreEncoded(t *testing.T) { // auditlog.AU1
+	const count, textBytes = 2000, 2000
+	text := strings.Repeat("\x01", textBytes)
+	configs := Details{}
+	for i := range count {
+		configs[fmt.Sprint("name", i)] = &text
+	}
+	names := Details{}
+	for i := range count {
+		names[fmt.Sprint(i, text)] = nil
+	}
+	for name, details := range map[string]Details{
+		"a list":        {"first": 1, "renewers": slices.Repeat([]string{text}, count), "second": "x"},
+		"nested values": {"configs": configs, "empty": Details(nil), "partitions": 3},
+		"names":         names,
+	} {
+		t.Run(name, func(t *testing.T) {
+			e := Event{Kind: Change, Outcome: Failure, Details: details}
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			encoded := e.encode(time.Now(), 1)
+			runtime.ReadMemStats(&after)
+			require.Less(t, int(after.TotalAlloc-before.TotalAlloc), count*textBytes/4)
+
+			var l struct{ Details map[string]string }
+			require.NoError(t, json.Unmarshal(encoded, &l))
+			require.Equal(t, map[string]string{"truncated": clip(string(marshal(details)), shortDetails)}, l.Details)
+		})
+	}
+}
+
+func TestDetailsThatFitStayAsTheyAre(t *testing.T) {
+	details := Details{
+		"none": []string(nil), "empty": []string{}, "no map": Details(nil), "no value": (*string)(nil), "number": 7,
+		"nested": Details{"list": []string{"a", ""}, "value": new("b")}, "text": strings.Repeat("x", shortDetails-200),
+	}
+	e := Event{Kind: Change, Outcome: Failure, Details: details}
+	var l line
+	require.NoError(t, json.Unmarshal(e.encode(time.Now(), 1), &l))
+	require.JSONEq(t, string(marshal(details)), string(l.Details))
 }

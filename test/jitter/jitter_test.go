@@ -1,9 +1,11 @@
 package main
 
 import (
+	"io"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -52,12 +54,19 @@ func TestPausesSurroundWhatSynchronizes(t *testing.T) {
 func TestFailuresAreReportedAndEndTheRunsOfTheirTest(t *testing.T) {
 	good, bad := &test{pkg: "p", name: "TestGood", binary: "true"}, &test{pkg: "p", name: "TestBad", binary: "false"}
 	var out strings.Builder
-	repeat(t.Context(), []*test{good, bad}, options{count: 10, parallel: 1}, &out)
+	repeat(t.Context(), []*test{good, bad}, options{count: 10, parallel: 1, duration: time.Hour}, &out)
 	require.Equal(t, []int{10, enoughFailures}, []int{good.runs, bad.runs})
 	require.Contains(t, out.String(), "=== p TestBad failed in run 1: exit status 1")
 
 	require.NoError(t, summarize([]*test{good}, &out))
 	require.EqualError(t, summarize([]*test{good, bad}, &out), "1 of 2 tests failed")
 	require.Contains(t, out.String(), "FAIL p TestBad: 3 of 3 runs")
-	require.ErrorContains(t, summarize([]*test{good, {name: "TestLate"}}, &out), "too short for 1 of 2 tests")
+	require.ErrorContains(t, summarize([]*test{good, {name: "TestLate"}}, &out), "before 1 of 2 tests had ended")
+}
+
+func TestEachTestRunsOnceAlsoAfterTheTimeIsOver(t *testing.T) {
+	good, bad := &test{pkg: "p", name: "TestGood", binary: "true"}, &test{pkg: "p", name: "TestBad", binary: "false"}
+	repeat(t.Context(), []*test{good, bad}, options{count: 10, parallel: 1}, io.Discard)
+	require.Equal(t, []int{1, 1}, []int{good.runs, bad.runs})
+	require.EqualError(t, summarize([]*test{good, bad}, io.Discard), "1 of 2 tests failed")
 }

@@ -31,7 +31,7 @@ func main() {
 	flag.StringVar(&o.run, "run", ".", "run the tests that match this `regexp`")
 	flag.TextVar(o.skip, "skip", o.skip, "leave out the tests that match this `regexp`")
 	flag.BoolVar(&o.short, "short", false, "leave out the long tests, as go test -short does")
-	flag.DurationVar(&o.duration, "for", time.Minute, "how long to repeat the tests, once they are compiled")
+	flag.DurationVar(&o.duration, "for", time.Minute, "how long to repeat the tests, once they are compiled; each runs at least once")
 	flag.IntVar(&o.count, "count", 300, "how often to run each test at most")
 	flag.IntVar(&o.parallel, "parallel", 6*runtime.NumCPU(), "how many tests run at once; they mostly pause")
 	flag.Parse()
@@ -58,9 +58,7 @@ func jitter(ctx context.Context, o options, w io.Writer) error {
 	if len(tests) == 0 {
 		return fmt.Errorf("no test of the packages %q matches: check them, -run and -skip", o.packages)
 	}
-	fmt.Fprintf(w, "repeating %d tests for at most %v\n", len(tests), o.duration)
-	ctx, cancel := context.WithTimeout(ctx, o.duration)
-	defer cancel()
+	fmt.Fprintf(w, "repeating %d tests for %v, and each at least once\n", len(tests), o.duration)
 	repeat(ctx, tests, o, w)
 	return summarize(tests, w)
 }

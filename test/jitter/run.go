@@ -47,13 +47,19 @@ func (t *test) used() time.Duration {
 	return t.spent / time.Duration(t.runs) * time.Duration(t.started)
 }
 
-// repeat runs each test o.count times or until ctx ends, and prints each failure. The test that has had the least time goes next.
+// repeat runs each test o.count times or until o.duration has passed, and prints each failure. The test that has had the least time
+// goes next. Each test runs at least once, however long that takes, so that the verdict does not depend on the speed of the machine.
 func repeat(ctx context.Context, tests []*test, o options, w io.Writer) {
+	deadline := time.Now().Add(o.duration)
 	var mu sync.Mutex // guards the tests' counts and w
 	next := func() *test {
 		mu.Lock()
 		defer mu.Unlock()
-		tests = slices.DeleteFunc(tests, func(t *test) bool { return t.failures >= enoughFailures || t.started >= o.count })
+		most := o.count
+		if !time.Now().Before(deadline) {
+			most = 1
+		}
+		tests = slices.DeleteFunc(tests, func(t *test) bool { return t.failures >= enoughFailures || t.started >= most })
 		if len(tests) == 0 || ctx.Err() != nil {
 			return nil
 		}
@@ -104,7 +110,7 @@ func summarize(tests []*test, w io.Writer) error {
 		return fmt.Errorf("%d of %d tests failed", failed, len(tests))
 	}
 	if unfinished > 0 {
-		return fmt.Errorf("the time was too short for %d of %d tests: raise -for", unfinished, len(tests))
+		return fmt.Errorf("the run was interrupted before %d of %d tests had ended", unfinished, len(tests))
 	}
 	return nil
 }

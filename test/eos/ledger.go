@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+
+	"github.com/kbroker/kbroker/test/internal/kit"
 )
 
 // partitions is how many each topic has.
@@ -20,7 +22,15 @@ type ledger interface {
 	// add accepts the next record, or returns what is wrong with it.
 	add(partition int32, key, value string) error
 	// missing describes the output that is still due for an input with these record counts. It returns nil if there is none.
+	// The error wraps kit.ErrWrongData if no further record can make the output right.
 	missing(sent []int64) error
+}
+
+func mismatchf(isBehind bool, format string, a ...any) error {
+	if isBehind {
+		return fmt.Errorf(format, a...)
+	}
+	return kit.Wrongf(format, a...)
 }
 
 // copies expects every partition to be a copy of the input's: 0, 1, 2 and so on.
@@ -45,7 +55,7 @@ func (c *copies) missing(sent []int64) error {
 	var errs []error
 	for p, n := range sent {
 		if c.next[p] != n {
-			errs = append(errs, fmt.Errorf("partition %d has %d of %d records", p, c.next[p], n))
+			errs = append(errs, mismatchf(c.next[p] < n, "partition %d has %d of %d records", p, c.next[p], n))
 		}
 	}
 	return errors.Join(errs...)
@@ -86,7 +96,7 @@ func (t *totals) missing(sent []int64) error {
 	var errs []error
 	for i := range int64(keys) {
 		if key := keyOf(i); t.byKey[key] != want[key] {
-			errs = append(errs, fmt.Errorf("key %s has the total %v of %v", key, t.byKey[key], want[key]))
+			errs = append(errs, mismatchf(t.byKey[key].count < want[key].count, "key %s has the total %v of %v", key, t.byKey[key], want[key]))
 		}
 	}
 	return errors.Join(errs...)

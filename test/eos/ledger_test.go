@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/test/internal/kit"
 )
 
 func TestCopiesAreExact(t *testing.T) {
@@ -44,4 +46,12 @@ func TestTotalsAreExact(t *testing.T) {
 	require.NoError(t, whole.missing([]int64{2, 1, 0, 0}))
 	wrong := &totals{byKey: map[string]total{"k0": {2, 1}, "k1": {1, 1}}}
 	require.ErrorContains(t, wrong.missing([]int64{2, 1, 0, 0}), "key k0 has the total {2 1} of {2 0}")
+}
+
+func TestOutputThatCannotBecomeRightIsWrongRatherThanLate(t *testing.T) {
+	one, two := []int64{1, 0, 0, 0}, []int64{2, 0, 0, 0}
+	require.ErrorIs(t, (&copies{next: [partitions]int64{2}}).missing(one), kit.ErrWrongData)
+	require.NotErrorIs(t, (&copies{next: [partitions]int64{1}}).missing(two), kit.ErrWrongData)
+	require.ErrorIs(t, (&totals{byKey: map[string]total{"k0": {1, 999}}}).missing(one), kit.ErrWrongData)
+	require.NotErrorIs(t, (&totals{byKey: map[string]total{"k0": {1, 0}}}).missing(two), kit.ErrWrongData)
 }

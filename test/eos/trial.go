@@ -169,8 +169,8 @@ func (s *scene) await(ctx context.Context, w *watcher, sent []int64, healed time
 		switch {
 		case seen.wrong != nil:
 			return seen.wrong
-		case seen.missing == nil:
-			return nil
+		case seen.missing == nil, errors.Is(seen.missing, kit.ErrWrongData):
+			return seen.missing
 		case min(seen.silent, time.Since(healed)) > stallTimeout:
 			return s.stalled(ctx, group, fmt.Errorf("nothing has come for %s, and not all is there: %w", stallTimeout, seen.missing))
 		case ctx.Err() != nil:

@@ -38,6 +38,9 @@ func (w *world) observeImage(img *metadata.Image) {
 		return
 	}
 	w.image = img
+	for _, l := range w.withoutCheckpoints {
+		l.observe(img)
+	}
 	for b := range img.Brokers() {
 		if was := last.Broker(b.ID); was == nil || was.Epoch != b.Epoch || was.Fenced != b.Fenced || was.Eligible() != b.Eligible() {
 			w.note(nil, "broker %d: epoch %d fenced %t leaving %t", b.ID, b.Epoch, b.Fenced, b.InControlledShutdown)

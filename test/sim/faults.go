@@ -28,7 +28,7 @@ type faultPlan struct {
 	// unregistered is set once the operator has removed a broker, and givenUp once an election has gone without such a one.
 	unregistered, givenUp bool
 	// withoutCheckpoints has the directories that have lost their checkpoints, as they were then.
-	withoutCheckpoints []directoryListing
+	withoutCheckpoints []*lostCheckpoints
 	// damagingMetadata is set during a course of damageMetadata.
 	damagingMetadata bool
 	// safe is set once no more faults strike.

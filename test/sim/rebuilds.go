@@ -12,6 +12,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
+	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/protocol/record"
 )
@@ -46,7 +47,7 @@ func (w *world) loseCheckpoints(n *node) func() {
 		return restart
 	}
 	w.note(n, "loses its checkpoints; empty files are left: %t", emptied)
-	w.withoutCheckpoints = append(w.withoutCheckpoints, directoryListing{n.id, names})
+	w.withoutCheckpoints = append(w.withoutCheckpoints, &lostCheckpoints{node: n.id, folders: names, epoch: w.image.LastEpoch(n.id), image: w.image})
 	for _, name := range names {
 		path := filepath.Join(logDir, name)
 		if strings.HasSuffix(path, "-checkpoint") && n.data.Remove(path) == nil && emptied {
@@ -71,18 +72,28 @@ func (n *node) hasOnlyLogsLikeKafkas(folders []string) (withRecords bool) {
 	return withRecords
 }
 
-// directoryListing has the names in a node's log directory at some moment.
-type directoryListing struct {
-	node  int32
-	names []string
+// lostCheckpoints describes a node that has lost its checkpoints.
+type lostCheckpoints struct {
+	node int32
+	// folders has the names in the log directory at the loss, and epoch the node's last registration before it.
+	folders []string
+	epoch   int64
+	// image follows the metadata until the node is back. It is wrong to doubt a replica that is assigned later.
+	image *metadata.Image
+}
+
+func (l *lostCheckpoints) observe(img *metadata.Image) {
+	if b := l.image.Broker(l.node); b == nil || b.Epoch == l.epoch || b.Fenced {
+		l.image = img
+	}
 }
 
 // mayLookLost reports whether a replica had no folder yet when its node lost the checkpoints. The node then cannot tell that it
 // never had one, so an election has to report that records may be lost. The streams still check that none are.
 func (w *world) mayLookLost(tp model.TopicPartition) bool {
-	p := w.image.Partition(tp)
-	return p != nil && slices.ContainsFunc(w.withoutCheckpoints, func(l directoryListing) bool {
-		return slices.Contains(p.Replicas, l.node) && !slices.Contains(l.names, tp.String())
+	return slices.ContainsFunc(w.withoutCheckpoints, func(l *lostCheckpoints) bool {
+		p := l.image.Partition(tp)
+		return p != nil && slices.Contains(p.Replicas, l.node) && !slices.Contains(l.folders, tp.String())
 	})
 }
 

@@ -14,7 +14,7 @@
 //  2. A case that skips itself fails the run by name, unless clients.yaml says why it is skipped.
 //  3. A client that ran fewer cases than clients.yaml says fails, and so does one that ran more: the list is kept true.
 //  4. A case that fails gets a second attempt, with no other client running. A pass at that attempt is reported and
-//     does not fail the run.
+//     keeps the logs, but does not fail the run.
 //  5. Every client gets a broker of its own, and nothing of it is left behind.
 //  6. Clients run in parallel, after everything is installed, so their times cover only their cases.
 //  7. The last line is the sum: N passed, N failed, N skipped.

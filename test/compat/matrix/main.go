@@ -67,6 +67,9 @@ func parseFlags() flags {
 // errFailed means that a client's results differ from clients.yaml. The details have been printed.
 var errFailed = errors.New("not every client passed")
 
+// errRepeated does not fail the run, but it keeps the logs, in which a person has to look for the cause.
+var errRepeated = errors.New("some cases passed only at the second attempt")
+
 func run(ctx context.Context, out io.Writer) error {
 	f := parseFlags()
 	list, err := chosen(f.only)
@@ -92,12 +95,18 @@ func run(ctx context.Context, out io.Writer) error {
 		return nil
 	}
 	if f.logs != "" {
-		return runClients(ctx, f, list, out)
+		err = runClients(ctx, f, list, out)
+	} else {
+		err = kit.KeepLogsOfFailure(func(dir string) error {
+			f.logs = dir
+			return runClients(ctx, f, list, out)
+		})
 	}
-	return kit.KeepLogsOfFailure(func(dir string) error {
-		f.logs = dir
-		return runClients(ctx, f, list, out)
-	})
+	if errors.Is(err, errRepeated) {
+		fmt.Fprintln(os.Stderr, err)
+		return nil
+	}
+	return err
 }
 
 func runClients(ctx context.Context, f flags, list []client, out io.Writer) error {
@@ -118,7 +127,11 @@ func runClients(ctx context.Context, f flags, list []client, out io.Writer) erro
 	if len(r.cases) == 0 {
 		err = recordResults(verdicts, r.options, f.secure)
 	}
-	return errors.Join(err, sum(out, verdicts))
+	err = errors.Join(err, sum(out, verdicts))
+	if err == nil && slices.ContainsFunc(verdicts, func(v *verdict) bool { return len(v.notes) > 0 }) {
+		return errRepeated
+	}
+	return err
 }
 
 // chosen returns the clients that the command line selects.

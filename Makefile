@@ -125,7 +125,7 @@ test-rest:
 
 race: ## the tests under the race detector; needs a C compiler; SHORT=1 takes the quick tests of the most concurrent packages
 ifeq ($(RACE),)
-	@echo "no C compiler: the race detector cannot run"
+	@echo "inconclusive: the race detector cannot run without a C compiler"
 else ifdef SHORT
 	$(RACE_TEST) -short $(SHARING)
 	$(RACE_TEST) -short $(OVERLAPS)
@@ -176,10 +176,9 @@ conditions: ## switch off each condition of compaction and elections; a quick te
 	$(GO) run ./test/mutate/conditions -run '$(value RUN)' $(if $(AGAIN),-again) $(if $(MAX),-max $(MAX))
 
 fuzz: ## every fuzz target for T (default 30s) each
-	@for p in $$($(GO) list ./...); do \
-	  for f in $$($(GO) test -list '^Fuzz' $$p | grep '^Fuzz'); do \
-	    echo "$$p $$f"; $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(T) $$p || exit 1; \
-	  done; \
+	@targets=$$(git grep -oE '^func Fuzz[A-Za-z0-9_]*' -- '*_test.go') || exit 1; \
+	echo "$$targets" | while read -r file name; do \
+	  echo "$${file%/*} $$name"; $(GO) test -run '^$$' -fuzz "^$$name$$" -fuzztime $(T) "./$${file%/*}" || exit 1; \
 	done
 
 sim: ## a cluster under simulated faults: SEEDS=5000 [SCENARIO=groups], or SEED=7 with its trace; SHORT=1 simulates fewer groups

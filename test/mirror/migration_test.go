@@ -88,7 +88,7 @@ func TestGradualMigration(t *testing.T) {
 // smallVolume mounts a file system that the test can fill.
 func smallVolume(t *testing.T) string {
 	if os.Geteuid() != 0 {
-		t.Skip("a small file system can only be mounted by root")
+		t.Skip("inconclusive: a small file system can only be mounted by root")
 	}
 	run := func(name string, args ...string) {
 		out, err := exec.Command(name, args...).CombinedOutput()

@@ -33,24 +33,35 @@ func (c checkout) isCurrent(s suite, passedOn string) bool {
 		return false
 	}
 	log, err := git(string(c), "-c", "core.quotePath=false", "log", "--no-renames", "--name-only", "--diff-merges=combined",
-		"--format=%x00%(trailers:key=Affects,valueonly,unfold,separator=%x20)", passedOn+"..HEAD")
+		"--format=%x00%H %(trailers:key=Affects,valueonly,unfold,separator=%x20)", passedOn+"..HEAD")
 	if err != nil {
 		return false
 	}
-	for commit := range strings.SplitSeq(log, "\x00") {
-		trailer, files, _ := strings.Cut(commit, "\n")
-		if slices.ContainsFunc(strings.Split(files, "\n"), isProduct) && c.affects(trailer, s) {
+	var explained []string
+	for entry := range strings.SplitSeq(log, "\x00") {
+		lines := strings.Split(entry, "\n")
+		commit, trailer, _ := strings.Cut(lines[0], " ")
+		files := slices.DeleteFunc(lines[1:], func(file string) bool { return !isProduct(file) })
+		if len(files) > 0 && c.affects(commit, trailer, s) {
 			return false
 		}
+		explained = append(explained, files...)
 	}
-	return true
+	// A merge that takes a file from its older side changes the product, although the log names no such file.
+	changed, err := git(string(c), "-c", "core.quotePath=false", "diff", "--no-renames", "--name-only", passedOn, "HEAD")
+	isUnexplained := func(file string) bool { return isProduct(file) && !slices.Contains(explained, file) }
+	return err == nil && !slices.ContainsFunc(strings.Split(changed, "\n"), isUnexplained)
 }
 
 // affects reads a trailer such as "Affects: mirror test-long", which names targets of make. A commit without one affects all suites.
-// So does one that names an unknown target, because a mistyped name must not spare its suite.
-func (c checkout) affects(trailer string, s suite) bool {
+// So does one that names a target which was not listed then, because a mistyped name must not spare its suite.
+func (c checkout) affects(commit, trailer string, s suite) bool {
 	targets := strings.Fields(strings.ReplaceAll(trailer, ",", " "))
-	suites, err := c.suites()
+	list, err := git(string(c), "show", commit+":"+suitesFile)
+	if err != nil {
+		return true
+	}
+	suites, err := parseSuites(list)
 	isUnknown := func(target string) bool {
 		return !slices.ContainsFunc(suites, func(listed suite) bool { return listed.target() == target })
 	}

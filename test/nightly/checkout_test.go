@@ -22,11 +22,16 @@ func commitFile(t *testing.T, c checkout, file, content, message string) (commit
 	require.NoError(t, os.WriteFile(path, []byte(content), 0o644))
 	_, err := git(string(c), "add", file)
 	require.NoError(t, err)
-	_, err = git(string(c), "-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false", "commit", "-m", message)
-	require.NoError(t, err)
+	runGit(t, c, "commit", "-m", message)
 	commit, err = c.head()
 	require.NoError(t, err)
 	return commit
+}
+
+func runGit(t *testing.T, c checkout, args ...string) {
+	author := []string{"-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false"}
+	_, err := git(string(c), append(author, args...)...)
+	require.NoError(t, err)
 }
 
 func TestOnlyAChangeToTheProductMakesASuiteOwed(t *testing.T) {
@@ -61,6 +66,30 @@ func TestOnlyAChangeToTheProductMakesASuiteOwed(t *testing.T) {
 	require.False(t, c.isCurrent(chaos, "0123abcd"), "an unknown commit proves nothing")
 }
 
+func TestRemovingASuiteMakesNoOtherOwed(t *testing.T) {
+	c := newCheckout(t)
+	passedOn := commitFile(t, c, "README.md", "", "Begin")
+	commitFile(t, c, "internal/mirror/a.go", "new", "Change a file\n\nAffects: mirror")
+	commitFile(t, c, suitesFile, "[waiting]\nchaos\n", "Remove a suite")
+	require.True(t, c.isCurrent(suite{name: "chaos"}, passedOn))
+}
+
+func TestAMergeThatUndoesAChangeMakesSuitesOwed(t *testing.T) {
+	c := newCheckout(t)
+	broken := commitFile(t, c, "partition/append.go", "broken", "Add a fault")
+	passedOn := commitFile(t, c, "partition/append.go", "repaired", "Repair it")
+	runGit(t, c, "checkout", "--quiet", "--detach", broken)
+	commitFile(t, c, "README.md", "new", "Change a page")
+	runGit(t, c, "merge", "--strategy=ours", "-m", "Merge", passedOn)
+	require.False(t, c.isCurrent(suite{name: "mirror"}, passedOn))
+}
+
+func TestASuiteThatSkipsItselfAsInconclusiveHasNotPassed(t *testing.T) {
+	c := newCheckout(t)
+	commit := commitFile(t, c, "Makefile", "race:\n\t@echo inconclusive: there is no C compiler\n", "Add a suite")
+	require.ErrorContains(t, c.make(t.Context(), suite{name: "race"}, commit), "there is no C compiler")
+}
+
 func TestASuiteRunsOnTheCommitAndLeavesItsOutput(t *testing.T) {
 	t.Setenv("RUN", "mirror")
 	c := newCheckout(t)
@@ -91,6 +120,7 @@ func TestTheOutputOfAFailureOutlastsTheNextRun(t *testing.T) {
 }
 
 func TestSuitesDoNotInheritTheSelection(t *testing.T) {
-	environment := []string{"PATH=/bin", "RUN=chaos", "CLIENTS=kcat", "MAKEFLAGS= -- CLIENTS=kcat"}
-	require.Equal(t, []string{"PATH=/bin"}, withoutMakeVariables(environment, " -- CLIENTS=kcat"))
+	environment := []string{"PATH=/bin", "RUN=chaos", "PKGS=./config", "ZONES=1", "MAKEFLAGS= -- ZONES=1"}
+	require.Equal(t, []string{"PATH=/bin"}, withoutMakeVariables(environment, " -- ZONES=1"))
+	require.Equal(t, "-mod=mod -race", withoutTestSelection("-short -mod=mod -run=A --test.skip=B -race"))
 }

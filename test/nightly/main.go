@@ -9,7 +9,7 @@
 //	runner.go    what runs next
 //	make.go      one run of one suite
 //
-// Only the exit code 0 of a whole suite counts as a pass. A suite that cannot judge says "inconclusive" and fails.
+// Only the exit code 0 of a whole suite counts as a pass. A suite that cannot judge says "inconclusive", which is never one.
 package main
 
 import (

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,6 +23,8 @@ const (
 	// stopGrace is the time in which a suite that is stopped can end its nodes and remove their files.
 	stopGrace = 30 * time.Second
 )
+
+var selectsTests = regexp.MustCompile(`^--?(test\.)?(short|run|skip|list)(=|$)`)
 
 // make runs a suite in a clone of its own. So the result is that of the commit whatever happens in the checkout meanwhile, and two
 // suites do not overwrite each other's binaries. The output stays in bin/nightly, with a patch of what the suite has recorded.
@@ -43,6 +46,9 @@ func (c checkout) make(ctx context.Context, s suite, commit string) error {
 	cmd := makeCommand(ctx, s)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = clone, log, log
 	failure := cmd.Run()
+	if failure == nil {
+		failure = checkConclusive(log.Name())
+	}
 	if failure != nil && ctx.Err() == nil { // The suite may run again at once, which must not overwrite what explains this failure.
 		failed := kept + ".failed.log"
 		failure = errors.Join(fmt.Errorf("%s\n%w; the whole output is in %s", endOf(log.Name()), failure, failed), os.Rename(log.Name(), failed))
@@ -52,6 +58,18 @@ func (c checkout) make(ctx context.Context, s suite, commit string) error {
 		err = os.WriteFile(kept+".patch", []byte(patch), 0o644)
 	}
 	return errors.Join(failure, err)
+}
+
+// checkConclusive fails if a suite has said "inconclusive:". A test that lacks something on this machine, such as root or a C compiler,
+// skips itself with that word. That lets a developer run the others, but it is no pass of the whole.
+func checkConclusive(file string) error {
+	output, err := os.ReadFile(file)
+	for line := range strings.Lines(string(output)) {
+		if strings.Contains(line, "inconclusive:") {
+			return errors.New(strings.TrimSpace(line))
+		}
+	}
+	return err
 }
 
 func (c checkout) clone(commit string) (dir string, err error) {
@@ -79,17 +97,24 @@ func makeCommand(ctx context.Context, s suite) *exec.Cmd {
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
 	cmd.WaitDelay = stopGrace
 	// With -trimpath, all clones share what is compiled. With -count=1, they do not share the results of tests.
-	cmd.Env = append(withoutMakeVariables(os.Environ(), os.Getenv("MAKEFLAGS")), "GOFLAGS=-trimpath -count=1 "+os.Getenv("GOFLAGS"))
+	goFlags := "GOFLAGS=-trimpath " + withoutTestSelection(os.Getenv("GOFLAGS")) + " -count=1"
+	cmd.Env = append(withoutMakeVariables(os.Environ(), os.Getenv("MAKEFLAGS")), goFlags)
 	return cmd
 }
 
-// withoutMakeVariables removes what the outer make has exported. Otherwise RUN=chaos would also select tests within the suite, and a
-// suite that ran none would count as passed.
+// withoutTestSelection removes the flags with which go test would run only a part of a suite.
+func withoutTestSelection(goFlags string) string {
+	return strings.Join(slices.DeleteFunc(strings.Fields(goFlags), selectsTests.MatchString), " ")
+}
+
+// withoutMakeVariables removes what the outer make has exported, and what makes a suite smaller. Otherwise RUN=chaos would also select
+// tests within the suite, and a suite that ran none would count as passed.
 func withoutMakeVariables(environment []string, makeFlags string) (kept []string) {
 	for _, entry := range environment {
 		name, _, _ := strings.Cut(entry, "=")
 		switch name {
-		case "MAKEFLAGS", "MAKEOVERRIDES", "FOR", "RUN", "SHORT", "KBROKER":
+		case "MAKEFLAGS", "MAKEOVERRIDES", "ACTIONS", "AGAIN", "BINARY", "CLIENTS", "CUTS", "FOR", "KBROKER", "MAX", "METHODS", "PERCENT",
+			"PKGS", "RUN", "SCENARIO", "SCRIPTS", "SEED", "SEEDS", "SHORT", "SOFTWARE", "TOPICS":
 		default:
 			if !strings.Contains(" "+makeFlags, " "+name+"=") {
 				kept = append(kept, entry)

@@ -50,6 +50,9 @@ func readResults(path string) (results, error) {
 			continue
 		}
 		name, r, err := parseRow(line)
+		if _, isRepeated := all[name]; isRepeated {
+			err = errors.New("the suite has another row")
+		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: correct or delete the row %q: %w", path, strings.TrimSpace(line), err)
 		}
@@ -67,6 +70,9 @@ func parseRow(line string) (name string, r result, err error) {
 		cells[i] = strings.TrimSpace(cells[i])
 	}
 	r = result{commit: cells[2], date: cells[3], remark: cells[5]}
+	if strings.Trim(r.commit, "0123456789abcdef") != "" { // A name such as main would always be the latest commit.
+		return "", r, errors.New("the commit must be given by its hash")
+	}
 	if r.commit != "" {
 		r.minutes, err = strconv.Atoi(cells[4])
 	}
@@ -96,18 +102,20 @@ func (all results) write(path string, suites []suite) error {
 
 func (r result) cannotRun() bool { return strings.HasPrefix(r.remark, cannotRun) }
 
+// hasFailed takes any unknown remark for a failure, so that one in other words still counts.
 func (r result) hasFailed() bool {
-	var commit string
-	n, _ := fmt.Sscanf(r.remark, notPassed, &commit)
-	return n == 1
+	_, wasStopped := r.stoppedAfter()
+	return r.remark != "" && !wasStopped && !r.cannotRun()
+}
+
+func (r result) stoppedAfter() (minutes int, wasStopped bool) {
+	_, err := fmt.Sscanf(r.remark, stopped, &minutes)
+	return minutes, err == nil
 }
 
 // expectedMinutes is above the time of a run that was stopped, so that the next one of the same length does not stop at the same point.
 func (r result) expectedMinutes() int {
-	var ran int
-	if _, err := fmt.Sscanf(r.remark, stopped, &ran); err != nil {
-		return r.minutes
-	}
+	ran, _ := r.stoppedAfter()
 	return max(r.minutes, ran+ran/4)
 }
 

@@ -31,7 +31,7 @@ type fakeProject struct {
 
 func withProject(t *testing.T, list string, test func(*testing.T, *fakeProject)) {
 	synctest.Test(t, func(t *testing.T) {
-		test(t, &fakeProject{list: strings.ReplaceAll(list, " ", "\n"), commit: "first", resultsFile: filepath.Join(t.TempDir(), "results.md")})
+		test(t, &fakeProject{list: strings.ReplaceAll(list, " ", "\n"), commit: "c1", resultsFile: filepath.Join(t.TempDir(), "results.md")})
 	})
 }
 
@@ -80,14 +80,14 @@ func TestShortRunsAddUp(t *testing.T) {
 			require.NoError(t, p.runFor(t, time.Hour, want))
 		}
 		require.Contains(t, p.out.String(), "3 of 4 suites have passed since the last change that can affect them, and 1 are owed")
-		require.Equal(t, "| `10m` | first | 2000-01-01 | 10 |  |\n| `30m` | first | 2000-01-01 | 30 |  |\n| `40m` | first | 2000-01-01 | 40 |  |\n"+
+		require.Equal(t, "| `10m` | c1 | 2000-01-01 | 10 |  |\n| `30m` | c1 | 2000-01-01 | 30 |  |\n| `40m` | c1 | 2000-01-01 | 40 |  |\n"+
 			"| `90m` |  |  |  | The last run was stopped after 60 minutes. |\n", p.table(t))
 
 		time.Sleep(24 * time.Hour)
-		p.commit = "second"
+		p.commit = "c2"
 		require.NoError(t, p.runFor(t, time.Hour, "40m@ 10m@40m"))
-		require.Contains(t, p.out.String(), "30m  It last passed on first (2000-01-01), in 30 minutes.")
-		p.commit = "third"
+		require.Contains(t, p.out.String(), "30m  It last passed on c1 (2000-01-01), in 30 minutes.")
+		p.commit = "c3"
 		require.NoError(t, p.runFor(t, time.Hour, "30m@ 10m@30m"))
 	})
 }
@@ -101,7 +101,7 @@ func TestOnlyTwoSuitesThatSuitEachOtherRunAtOnce(t *testing.T) {
 func TestAFailedSuiteStaysOwedAndLetsTheOthersRun(t *testing.T) {
 	withProject(t, "[alone] broken 1m", func(t *testing.T, p *fakeProject) {
 		require.ErrorContains(t, p.runFor(t, time.Hour, "broken@ 1m@"), "make broken has not passed")
-		require.Contains(t, p.out.String(), "broken  It has never passed. The last run did not pass, on first.")
+		require.Contains(t, p.out.String(), "broken  It has never passed. The last run did not pass, on c1.")
 		p.list += "\n2m"
 		require.Error(t, p.runFor(t, time.Hour, "2m@ broken@2m"))
 		p.fixed = true
@@ -113,7 +113,7 @@ func TestAFailedSuiteStaysOwedAndLetsTheOthersRun(t *testing.T) {
 func TestACommitDuringASuiteRepeatsAPassButNoFailure(t *testing.T) {
 	for suite, want := range map[string]string{"1m": "1m@ 1m@1m", "broken": "broken@"} {
 		withProject(t, "[alone] "+suite, func(t *testing.T, p *fakeProject) {
-			p.commitMeanwhile = "second"
+			p.commitMeanwhile = "c2"
 			require.Equal(t, suite == "broken", p.runFor(t, time.Hour, want) != nil)
 		})
 	}
@@ -121,7 +121,7 @@ func TestACommitDuringASuiteRepeatsAPassButNoFailure(t *testing.T) {
 
 func TestAFailureCountsMoreThanAnEarlierPassAndALaterStop(t *testing.T) {
 	withProject(t, "[alone] 30m", func(t *testing.T, p *fakeProject) {
-		const row = "| `30m` | first | 1999-12-31 | 5 | The last run did not pass, on first. |\n"
+		const row = "| `30m` | c1 | 1999-12-31 | 5 | The last run did not pass, on c1. |\n"
 		require.NoError(t, os.WriteFile(p.resultsFile, []byte(row), 0o644))
 		require.NoError(t, p.runFor(t, 10*time.Minute, "30m@"))
 		require.Equal(t, row, p.table(t))
@@ -130,20 +130,27 @@ func TestAFailureCountsMoreThanAnEarlierPassAndALaterStop(t *testing.T) {
 
 func TestASuiteThatCannotRunIsNeitherOwedNorPassed(t *testing.T) {
 	withProject(t, "[waiting] offline 1m", func(t *testing.T, p *fakeProject) {
-		const rows = "| `offline` | | | | Cannot run here: it needs the internet. |\r\n| `removed` | first | 1999-12-31 | 5 | |\r\n"
+		const rows = "| `offline` | | | | Cannot run here: it needs the internet. |\r\n| `removed` | c1 | 1999-12-31 | 5 | |\r\n"
 		require.NoError(t, os.WriteFile(p.resultsFile, []byte(rows), 0o644))
 		require.NoError(t, p.runFor(t, time.Hour, "1m@"))
 		require.Contains(t, p.out.String(), "1 of 2 suites have passed since the last change that can affect them, and 0 are owed")
 		require.Contains(t, p.out.String(), "offline  It has never passed. Cannot run here: it needs the internet.")
-		require.Equal(t, "| `1m` | first | 2000-01-01 | 1 |  |\n| `offline` |  |  |  | Cannot run here: it needs the internet. |\n", p.table(t))
+		require.Equal(t, "| `1m` | c1 | 2000-01-01 | 1 |  |\n| `offline` |  |  |  | Cannot run here: it needs the internet. |\n", p.table(t))
 	})
 }
 
 func TestADamagedTableIsNotOverwritten(t *testing.T) {
 	withProject(t, "[waiting] 1m", func(t *testing.T, p *fakeProject) {
-		require.NoError(t, os.WriteFile(p.resultsFile, []byte("| `1m` | first |\n"), 0o644))
-		require.ErrorContains(t, p.runFor(t, time.Hour, ""), "correct or delete the row")
+		const row = "| `1m` | c1 | 1999-12-31 | 1 | |\n"
+		for _, rows := range []string{"| `1m` | c1 |\n", row + row, strings.Replace(row, "c1", "main", 1)} {
+			require.NoError(t, os.WriteFile(p.resultsFile, []byte(rows), 0o644))
+			require.ErrorContains(t, p.runFor(t, time.Hour, ""), "correct or delete the row")
+		}
 	})
+}
+
+func TestAFailureInOtherWordsStillCounts(t *testing.T) {
+	require.True(t, result{commit: "c1", remark: "It failed once."}.hasFailed())
 }
 
 func TestNoTimeRunsAndWritesNothing(t *testing.T) {

@@ -17,6 +17,8 @@ const (
 	alone     kind = "[alone]"
 )
 
+const suitesFile = "test/nightly/suites.txt"
+
 // atOnce is the number of suites that may run at the same time.
 const atOnce = 2
 
@@ -55,7 +57,7 @@ func (s suite) mayJoin(running []suite) bool {
 func (s suite) target() string { return strings.Fields(s.name)[0] }
 
 func (c checkout) suites() ([]suite, error) {
-	text, err := os.ReadFile(filepath.Join(string(c), "test", "nightly", "suites.txt"))
+	text, err := os.ReadFile(filepath.Join(string(c), suitesFile))
 	if err != nil {
 		return nil, err
 	}

@@ -2,7 +2,6 @@ package powercut
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"math"
@@ -27,12 +26,12 @@ var (
 	binary   = flag.String("kbroker", "", "the binary to test; by default this tree is built")
 )
 
-// errSkipped is the reason why the test cannot run, or nil.
-var errSkipped = errors.New("make powercut runs this test")
+// errNotIsolated is the reason why the test cannot mount its volumes, or nil.
+var errNotIsolated error
 
 func TestMain(m *testing.M) {
 	if flag.Parse(); *enabled {
-		errSkipped = loopdisk.Isolate()
+		errNotIsolated = loopdisk.Isolate()
 	}
 	m.Run()
 }
@@ -59,12 +58,15 @@ type workload struct {
 }
 
 func TestPowerCuts(t *testing.T) {
-	if errSkipped != nil {
-		t.Skip("no power was cut:", errSkipped)
+	if !*enabled {
+		t.Skip("make powercut runs this test")
+	}
+	if errNotIsolated != nil {
+		t.Skip("inconclusive: no power was cut:", errNotIsolated)
 	}
 	workspace := kit.Workspace(t)
 	if err := loopdisk.Available(workspace.Dir()); err != nil {
-		t.Skip("no power was cut, because this machine cannot mount ext4 on a loop device:", err)
+		t.Skip("inconclusive: no power was cut, because this machine cannot mount ext4 on a loop device:", err)
 	}
 	for name, nodes := range map[string]int{"one-node": 1, "three-nodes": 3} {
 		t.Run(name, func(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 
 func TestSyncedWritesWhenManyLogsAreDue(t *testing.T) {
 	if errNoDevices != nil {
-		t.Skip("no flushes were counted:", errNoDevices)
+		t.Skip("inconclusive: no flushes were counted:", errNoDevices)
 	}
 	t.Run("roll", func(t *testing.T) { writeThroughRolls(t, "segment.ms=10000") })
 	t.Run("lag", func(t *testing.T) {

@@ -284,7 +284,7 @@ func TestAdviceAboutKafkasTier(t *testing.T) {
 // Kafka's user is that of the test, and the other one may read all but the metadata log.
 func TestAdviceToCheckAsKafkasUser(t *testing.T) {
 	if os.Getuid() != 0 {
-		t.Skip("only root can run a command as another user")
+		t.Skip("inconclusive: only root can run a command as another user")
 	}
 	const nobody = 65534
 	c := start(t, layout{})

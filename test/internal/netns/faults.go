@@ -8,11 +8,11 @@ import (
 // Need skips the test unless the hosts have namespaces and the given programs are installed.
 func (w *Network) Need(programs ...string) {
 	if w.bridge == "" {
-		w.t.Skip("this takes Linux, iproute2 and root")
+		w.t.Skip("inconclusive: this takes Linux, iproute2 and root")
 	}
 	for _, name := range programs {
 		if _, err := exec.LookPath(name); err != nil {
-			w.t.Skip(err)
+			w.t.Skip("inconclusive:", err)
 		}
 	}
 }

@@ -1,9 +1,29 @@
 """Recovers a table of Faust from a changelog, and then prints its values in one line. See ../../../matrix/shapereaders.go."""
 
+import asyncio
 import os
 import sys
+from collections.abc import Mapping
 
 import faust
+from faust.transport.drivers.aiokafka import Consumer
+from faust.types import TP
+
+fausts_highwaters = Consumer.highwaters
+
+
+async def known_highwaters(consumer: Consumer, *partitions: TP) -> Mapping[TP, int]:
+    """Waits until the ends of the partitions are known.
+
+    With exactly-once processing, Faust takes them from the last fetch. If none has been answered yet, it takes the changelog for
+    empty. That also happens on Apache Kafka, and has nothing to do with the shape of the log.
+    """
+    while None in (ends := await fausts_highwaters(consumer, *partitions)).values():
+        await asyncio.sleep(0.05)
+    return ends
+
+
+Consumer.highwaters = known_highwaters
 
 _, address, topic, group = sys.argv[1:]
 # Faust reads only committed records if, and only if, it processes exactly once.

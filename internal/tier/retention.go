@@ -84,15 +84,35 @@ func retainedFrom(objects []manifest.Object, start, size int64, cfg *config.Topi
 }
 
 // followLogStart adopts the log start that a leader has written to the manifest, up to an offset. If the tier has expired wherever it could
-// be compared with the log, it may have had other records than the disk, whatever the epochs say. Those are then set aside.
+// be compared with the log, it may have had other records than the disk, whatever the epochs say. Those are then set aside, unless
+// retention would delete them in any case. That is usual if the leader has changed just after the last object expired.
 func (p *Partition) followLogStart(l *loaded, to int64) error {
 	by, o := removal.LeaderStart(l.LogStart), p.replica.Log().Offsets()
-	if l.LogStart < min(l.End, o.LogEnd) || min(to, o.HighWatermark) <= o.LogStart {
-		return p.moveLogStart(min(to, o.HighWatermark), by)
+	to = min(to, o.HighWatermark)
+	if l.LogStart < min(l.End, o.LogEnd) || to <= o.LogStart || p.isPastRetentionBelow(to) {
+		return p.moveLogStart(to, by)
 	}
 	return p.replica.Change(func(log *partition.Partition) error {
 		return log.By(by).SetAsideBelow(min(to, log.HighWatermark()))
 	})
+}
+
+// isPastRetentionBelow reports whether the disk itself shows that its records below an offset have expired. It says no if it cannot tell.
+func (p *Partition) isPastRetentionBelow(offset int64) bool {
+	log, now := p.replica.Log(), p.m.o.RetentionTime()
+	cfg := log.Config()
+	if !cfg.CleanupDelete {
+		return false
+	}
+	if above, _ := backlog(log, offset); cfg.RetentionBytes >= 0 && above >= cfg.RetentionBytes {
+		return true
+	}
+	if cfg.Retention < 0 || now.IsZero() {
+		return false
+	}
+	_, hasTimes, errTimes := log.OffsetForTime(0, offset)
+	_, hasYoung, errYoung := log.OffsetForTime(max(0, now.Add(-cfg.Retention).UnixMilli()), offset)
+	return errTimes == nil && errYoung == nil && hasTimes && !hasYoung
 }
 
 // keepsExpired reports whether the disk still begins below the tier. Nothing may be dropped or uploaded until followLogStart has

@@ -161,11 +161,11 @@ nightly: FOR = 60m
 nightly: ## the slow suites that have not passed since the product changed; writes test/nightly/results.md: FOR=60m RUN='chaos|upgrade'; FOR=0 only prints
 	@$(GO) run ./test/nightly -for $(FOR) -run '$(value RUN)'
 
-isolation: ## the largest requests of every API under a memory limit; ten connections, and a cgroup of 512 MB; needs root and half an hour: RUN=^Fetch
+isolation: ## the largest requests of every API under a memory limit; ten connections, and a cgroup of 512 MB; needs root and ten minutes: RUN=^Fetch
 	$(GO) test -v -count=1 -timeout 0 -run '^TestLargestRequestsUnderAMemoryLimit$$' ./test/crash -isolation '$(or $(RUN),.)'
 
 .PHONY: leaks
-leaks: ## leak each kind of state until a broker in a cgroup of 128, 256 or 512 MiB refuses it; needs root and a quarter of an hour: RUN=128
+leaks: ## leak each kind of state until a broker in a cgroup of 128, 256 or 512 MiB refuses it; needs root and ten minutes: RUN=128
 	$(GO) test -v -count=1 -timeout 0 -run '^TestLeaksEndInARefusal$$/$(or $(RUN),.)' ./test/crash -leaks
 
 jitter: ## repeat tests while their goroutines pause at random; finds what depends on their order: PKGS=./internal/controller/quorum RUN=Observer FOR=5m

@@ -104,7 +104,14 @@ func (p *Partition) isPastRetentionBelow(offset int64) bool {
 	if !cfg.CleanupDelete {
 		return false
 	}
-	if above, _ := backlog(log, offset); cfg.RetentionBytes >= 0 && above >= cfg.RetentionBytes {
+	// The result lets records go that may have no other copy. So only whole segments count, and not the estimate of backlog.
+	var above int64
+	for _, s := range segmentsFrom(log, offset) {
+		if s.Base() >= offset {
+			above += s.Size()
+		}
+	}
+	if cfg.RetentionBytes >= 0 && above >= cfg.RetentionBytes {
 		return true
 	}
 	if cfg.Retention < 0 || now.IsZero() {

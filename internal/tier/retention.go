@@ -104,22 +104,43 @@ func (p *Partition) isPastRetentionBelow(offset int64) bool {
 	if !cfg.CleanupDelete {
 		return false
 	}
-	// The result lets records go that may have no other copy. So only whole segments count, and not the estimate of backlog.
-	var above int64
-	for _, s := range segmentsFrom(log, offset) {
-		if s.Base() >= offset {
-			above += s.Size()
-		}
-	}
-	if cfg.RetentionBytes >= 0 && above >= cfg.RetentionBytes {
+	if cfg.RetentionBytes >= 0 && certainBytesFrom(log, offset) >= cfg.RetentionBytes {
 		return true
 	}
-	if cfg.Retention < 0 || now.IsZero() {
-		return false
+	return cfg.Retention >= 0 && !now.IsZero() && isOlderBelow(log, offset, now.Add(-cfg.Retention))
+}
+
+// certainBytesFrom returns the bytes of the log from an offset on, or fewer. Its result lets records go that may have no other copy, so
+// it looks the offset up where backlog estimates. Replicas roll at different offsets, so the offset usually lies within a segment.
+func certainBytesFrom(log *partition.Partition, offset int64) (bytes int64) {
+	for _, s := range segmentsFrom(log, offset) {
+		if s.Base() >= offset {
+			bytes += s.Size()
+			continue
+		}
+		at, ok, err := s.Find(offset)
+		if err == nil && ok && at.Header.BaseOffset >= offset {
+			bytes += s.Size() - at.Pos
+		}
 	}
-	_, hasTimes, errTimes := log.OffsetForTime(0, offset)
-	_, hasYoung, errYoung := log.OffsetForTime(max(0, now.Add(-cfg.Retention).UnixMilli()), offset)
-	return errTimes == nil && errYoung == nil && hasTimes && !hasYoung
+	return bytes
+}
+
+// isOlderBelow reports whether all records of the disk below an offset are from before a time. As in the retention of the log, records
+// without timestamps are as old as the last write to their file.
+func isOlderBelow(log *partition.Partition, offset int64, than time.Time) bool {
+	for _, s := range segmentsFrom(log, log.LocalStart()) {
+		if s.Base() >= offset || s.Size() == 0 {
+			continue
+		}
+		first, errFirst := s.FirstTime()
+		written, errWritten := s.ModTime()
+		if errFirst != nil || errWritten != nil || (first < 0 && !written.Before(than)) {
+			return false
+		}
+	}
+	_, hasYounger, err := log.OffsetForTime(max(0, than.UnixMilli()), offset)
+	return err == nil && !hasYounger
 }
 
 // keepsExpired reports whether the disk still begins below the tier. Nothing may be dropped or uploaded until followLogStart has

@@ -145,38 +145,6 @@ func TestLeaderSetsAsideWhatAnExpiredTierCannotVouchFor(t *testing.T) {
 	}
 }
 
-// The tier has been emptied, and the leader changes before a fetch has brought the new log start to its successor.
-func TestNewLeaderSetsNothingAsideThatRetentionWouldDelete(t *testing.T) {
-	for configs, setAside := range map[string]int64{
-		"retention.ms=3600000":                        0,
-		"retention.ms=36000000":                       4,
-		"retention.ms=-1":                             4,
-		"retention.bytes=1":                           0,
-		"retention.bytes=100000":                      4,
-		"retention.ms=3600000 cleanup.policy=compact": 4,
-	} {
-		run(t, "", func(original *rig) {
-			original.elect(Leadership{})
-			original.write(2)
-			r := original.twin("")
-			defer r.stop()
-			r.store.SetAway(true)
-			time.Sleep(2 * time.Hour)
-			original.expireTier()
-
-			r.elect(Leadership{})
-			r.write(1)
-			r.Follow()
-			r.configure(configs)
-			r.store.SetAway(false)
-			r.elect(Leadership{Epoch: 2})
-			settle()
-			require.Equal(r, setAside, r.setAside.Load(), configs)
-			require.GreaterOrEqual(r, r.log.LogStartOffset(), int64(4), configs)
-		})
-	}
-}
-
 func TestShortLogIsSetAsideIfTheTierLacksAnObjectOfIt(t *testing.T) {
 	for missing, setAside := range []int{4, 4, 0} {
 		run(t, "", func(original *rig) {

@@ -16,7 +16,7 @@ import (
 //	stop   4. The broker hands over its partitions (controlledShutdown).
 //	       5. It goes on answering, so that its clients learn where the partitions went (redirectClients).
 //	       6. The controller fences it, which takes it off the list of brokers that clients get.
-//	       7. The ports are closed. Each connection answers what it has received, and ends a moment later (server.Shutdown).
+//	       7. The ports are closed. Each connection answers what it has received, apart from a waiting fetch, and ends (server.Shutdown).
 
 // refuseClients closes the ports for clients until the broker can answer there.
 //

@@ -11,10 +11,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/base/identity"
-	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/netio"
 	"github.com/kbroker/kbroker/internal/base/throttle"
 	"github.com/kbroker/kbroker/internal/security/auth/sasl"
@@ -25,9 +25,6 @@ import (
 
 // drainTimeout bounds how long a connection stays open for pending answers after its peer has stopped sending.
 const drainTimeout = 10 * time.Second
-
-// closeDelay is how long a stopping server keeps a client's connection open after it has answered all requests there.
-const closeDelay = 250 * time.Millisecond
 
 // errDraining ends the reader of a connection when the server stops.
 var errDraining = errors.New("the server is stopping")
@@ -167,9 +164,6 @@ func (c *conn) run() {
 	if errors.Is(err, io.EOF) || errors.Is(err, errDraining) {
 		c.drain()
 	}
-	if errors.Is(err, errDraining) {
-		c.delayClose()
-	}
 	c.close(err)
 	c.writers.Wait()
 	c.fetches.Close()
@@ -226,9 +220,17 @@ func (p *pending) discard() {
 	}
 }
 
-// stop makes the connection end once all received requests are answered.
+// stop makes the connection end once all received requests are answered. An application's fetch that waits gets no answer, as on Kafka.
+//
+// If KafkaJS reads an answer together with the end of the stream, it queues its next fetch on the closing connection, where no timeout
+// covers it. That consumer then hangs for ever and reports nothing. A pause between the answer and the close is no remedy, because a
+// request that is sent meanwhile would get no answer. aiokafka ends a transactional producer if that happens to FindCoordinator.
 func (c *conn) stop() {
 	c.draining.Store(true)
+	if c.fromClient.Load() && c.q.isWaitingFor(kmsg.Fetch) { // mutant: ports/close-with-last-answer
+		c.close(errDraining)
+		return
+	}
 	c.endWait()
 	_ = c.socket.SetReadDeadline(time.Unix(1, 0)) // wakes the reader; a closed socket needs no waking
 }
@@ -251,17 +253,6 @@ func (c *conn) drain() {
 
 // isClient reports whether an application uses the connection. A check of the port, as load balancers make it, does not count.
 func (c *conn) isClient() bool { return c.served.Load() && c.fromClient.Load() }
-
-// delayClose lets a client handle its last answer before the connection ends.
-//
-// A stopping server answers the waiting fetches at once. If KafkaJS reads such an answer together with the end of the stream, it queues
-// its next request on the closing connection, where no timeout covers it. That consumer then hangs for ever and reports nothing.
-// An idle connection waits too, because KafkaJS closes both of its connections to a broker when one of them ends.
-func (c *conn) delayClose() {
-	if c.isClient() { // mutant: ports/close-with-last-answer
-		loop.Sleep(c.alive, closeDelay, nil)
-	}
-}
 
 // logClose logs why a connection ended. Routine reasons are logged at debug level.
 func (c *conn) logClose(err error) {

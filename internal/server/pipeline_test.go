@@ -337,7 +337,8 @@ func TestShutdownAnswersWhatIsInFlight(t *testing.T) {
 	})
 }
 
-func TestShutdownClosesAConnectionSomeTimeAfterItsLastAnswer(t *testing.T) {
+// A connection that stayed open would take requests that nobody reads (server.S16).
+func TestShutdownClosesAConnectionAtItsLastAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := start(t, nil)
 		var h held
@@ -352,9 +353,44 @@ func TestShutdownClosesAConnectionSomeTimeAfterItsLastAnswer(t *testing.T) {
 		readAnswer(t, c)
 		answered := time.Now()
 		requireClosed(t, c)
-		require.Equal(t, 250*time.Millisecond, time.Since(answered))
+		require.Zero(t, time.Since(answered))
 		require.NoError(t, <-done)
 	})
+}
+
+func TestShutdownAnswersNoWaitingFetchOfAnApplication(t *testing.T) { // server.S16
+	for name, row := range map[string]struct {
+		clientID string
+		requests []kmsg.Request
+		answers  int
+	}{
+		"a consumer":                {"app", []kmsg.Request{fetchRequest(12)}, 0},
+		"another request":           {"app", []kmsg.Request{metadataRequest()}, 1},
+		"a write before the fetch":  {"app", []kmsg.Request{produceRequest(nil), fetchRequest(12)}, 2},
+		"one of kbroker's programs": {"kbroker-cli", []kmsg.Request{fetchRequest(12)}, 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f := start(t, nil)
+			c := f.pipes.dial(t, "10.0.0.1")
+			requireServed(t, c)
+			f.service.serve = func(_ context.Context, _ *api.API, r *api.Request, reply func(api.Reply)) {
+				time.AfterFunc(time.Second, func() { reply(api.Reply{Message: r.Body.ResponseKind()}) })
+			}
+			for _, req := range row.requests {
+				_, err := c.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID(row.clientID)).AppendRequest(nil, req, 1))
+				require.NoError(t, err, name)
+			}
+			synctest.Wait()
+			done := make(chan error)
+			go func() { done <- f.Shutdown(t.Context()) }()
+			for range row.answers {
+				readAnswer(t, c)
+			}
+			requireClosed(t, c)
+			require.NoError(t, <-done, name)
+			time.Sleep(time.Second)
+		})
+	}
 }
 
 // Some clients take the end of a stream for a refused login when only ApiVersions was answered, and do not come back.

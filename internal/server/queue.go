@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/kbroker/kbroker/internal/server/api"
 )
 
@@ -97,6 +99,14 @@ func (q *queue) isHeadAnswered() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.mu.head != nil && q.mu.head.answered
+}
+
+// isWaitingFor reports whether the oldest request is of an API and has no answer yet, while all earlier answers have been sent.
+func (q *queue) isWaitingFor(key kmsg.Key) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	p := q.mu.head
+	return p != nil && p.api != nil && p.api.Key == int16(key) && !p.answered && !q.mu.writing
 }
 
 // isEmpty reports whether every request was answered and sent.

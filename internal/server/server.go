@@ -139,7 +139,7 @@ func (s *Server) HasClients() bool {
 	return false
 }
 
-// Shutdown stops accepting, lets every connection answer what it has received, closes them and waits for all goroutines.
+// Shutdown stops accepting, lets every connection answer what it has received (server.S16), closes them and waits for all goroutines.
 // When ctx ends first, the connections are closed at once and its error is returned.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.stop()

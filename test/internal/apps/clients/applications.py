@@ -51,7 +51,8 @@ def keep_running(work: Work, application: Application) -> None:
         try:
             work(application)
         except Exception as e:
-            application.say("crash", repr(e))
+            cause = f", caused by {e.__cause__!r}" if e.__cause__ else ""
+            application.say("crash", repr(e) + cause)
         time.sleep(application.pace)
 
 

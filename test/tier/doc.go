@@ -6,6 +6,6 @@
 // Ceph runs only if it is installed. The servers listen on loopback only, without telemetry or update checks. Every client has
 // static credentials, so that no library asks another source.
 //
-// The recovery procedures and remedies are written once, in test/cluster. procedures_test.go runs them with their buckets in the
-// directory and in MinIO.
+// The recovery procedures and remedies are written once, in test/cluster. procedures_test.go runs them with their buckets in
+// MinIO, and a few of them in the directory.
 package tier

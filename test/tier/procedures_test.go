@@ -18,10 +18,11 @@ const (
 	shortProcedures = "RemediesForTheStore/(bad_manifests|older_copy_of|deleted_tier_is_put_back)|WantsItsTierBack|SettingsOfS3|OnlyTheStoreHas"
 )
 
-// runProcedures runs those tests with their buckets in the store that a flag names.
-func runProcedures(t *testing.T, storeFlag string) {
+// runProcedures runs those tests with their buckets in the store that a flag names. All of them take a quarter of an hour, and make
+// test-long runs them in memory. So one real store gets them all, and the contract shows that the others behave like it.
+func runProcedures(t *testing.T, storeFlag string, short bool) {
 	selection := []string{"-run", allProcedures, "../cluster/remedies", "../cluster/tiered", "../cluster/storage", "../cluster/operations"}
-	if testing.Short() {
+	if short {
 		selection = []string{"-run", shortProcedures, "../cluster/remedies", "../cluster/tiered"}
 	}
 	arguments := slices.Concat([]string{"test", "-count=1", "-timeout=50m"}, selection, []string{storeFlag})
@@ -36,5 +37,5 @@ func runProceduresInBucket(t *testing.T, endpoint string) {
 		"Endpoint": endpoint, "Bucket": bucketName, "Prefix": "procedures", "PathStyle": true, "AccessKeyID": keyID, "SecretAccessKey": secretKey,
 	})
 	require.NoError(t, err)
-	runProcedures(t, "-store.s3="+string(options))
+	runProcedures(t, "-store.s3="+string(options), testing.Short())
 }

@@ -72,7 +72,7 @@ func TestStores(t *testing.T) {
 		t.Run("copies", func(t *testing.T) { runCopies(t, workspace, settings{urlSetting: "file://" + t.TempDir()}) })
 		t.Run("cluster", func(t *testing.T) { runTopic(t, workspace, settings{urlSetting: "file://" + t.TempDir()}) })
 		t.Run("lost objects", func(t *testing.T) { runLostObjects(t, workspace, settings{urlSetting: "file://" + t.TempDir()}) })
-		t.Run("procedures", func(t *testing.T) { runProcedures(t, "-store.directory="+t.TempDir()) })
+		t.Run("procedures", func(t *testing.T) { runProcedures(t, "-store.directory="+t.TempDir(), true) })
 		t.Run("refusal", func(t *testing.T) {
 			requireRefusal(t, workspace, settings{urlSetting: "file://" + t.TempDir() + "/not-mounted"}, "there is no directory")
 		})

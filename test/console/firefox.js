@@ -33,6 +33,8 @@ export function startFirefox(executablePath) {
       'network.dns.disabled': true,
       'network.trr.mode': 5,
       'network.proxy.type': 0,
+      // Scroll bars take no room on a phone, and Playwright hides those of Chromium.
+      'ui.useOverlayScrollbars': 1,
       // The panel that opens after a download would take the keyboard.
       'browser.download.alwaysOpenPanel': false,
       'browser.download.panel.shown': true,

@@ -75,9 +75,10 @@ test('change events show their operation and what has changed', async () => {
   await see('REPLICA IDENTITY FULL', 'dialog');
 });
 
-test('the first screen has records, and a link opens the controls that it uses', async () => {
+test('the first screen has records, and a link opens the controls that it uses', async (t) => {
   const rowsOnScreen = () => page.locator('tbody tr').evaluateAll((rows) => rows.filter((r) => r.getBoundingClientRect().bottom <= innerHeight).length);
   const usual = page.viewportSize();
+  t.after(() => page.setViewportSize(usual)); // After a failure, the other tests would run on a phone.
   await visit('topics');
   await visit('topic?name=customers');
   await see('Müller', 'td');

@@ -71,6 +71,9 @@ func TestDeadBrokerBesideExactlyOnceJobs(t *testing.T) {
 	table, want := map[string]string{}, map[string]string{}
 	for _, r := range c.Read("changelog", true) {
 		table[string(r.Key)] = string(r.Value)
+		if r.Value == nil { // The tombstone has waited for the dead broker, and now stays for delete.retention.ms.
+			delete(table, string(r.Key))
+		}
 	}
 	offsets, err := c.Admin().FetchOffsets(t.Context(), "jobs")
 	require.NoError(t, err)

@@ -104,6 +104,7 @@ func (p *FS) Open(path string, flag int, perm fs.FileMode) (vfs.File, error) {
 	}
 	name := filepath.Base(path)
 	f := &file{File: opened, template: p.templates[name], reads: p.otherReads, syncs: p.syncs}
+	f.hidden = f.template != nil && flag&(os.O_WRONLY|os.O_RDWR) == 0
 	if strings.HasSuffix(name, "index") && name < p.activeSegment {
 		f.reads = p.sealedIndexReads
 	}
@@ -115,6 +116,8 @@ type file struct {
 	// template is nil if the file is no clone.
 	template     *os.File
 	reads, syncs prometheus.Counter
+	// hidden is set if the file is a clone that was opened only for reading.
+	hidden bool
 }
 
 // hole returns how many bytes at the beginning come from the template. It asks each time, because another handle may have written.
@@ -160,5 +163,12 @@ func (f *file) Sync() error {
 	return nil
 }
 
-// OSFile returns nil, because sendfile would send the zeros of the hole.
-func (*file) OSFile() *os.File { return nil }
+// OSFile returns nil where reads would otherwise go past ReadAt, uncounted and to the zeros of the hole. Directories and files that are
+// written must have one, or the node takes the file system for one without syncfs, where few durable points advance. So a consumer must not
+// read an active segment here, because sendfile would use its file.
+func (f *file) OSFile() *os.File {
+	if f.hidden {
+		return nil
+	}
+	return f.File.OSFile()
+}

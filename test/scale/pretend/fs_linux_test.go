@@ -37,3 +37,22 @@ func TestACloneBehavesLikeACopy(t *testing.T) {
 		require.Equal(t, want, got)
 	}
 }
+
+func TestANodeCanSyncTheVolumeAsOnTheRealFileSystem(t *testing.T) {
+	template, path := t.TempDir(), filepath.Join(t.TempDir(), "clone", "0.log")
+	require.NoError(t, os.WriteFile(filepath.Join(template, "0.log"), make([]byte, 2*blockBytes), 0o600))
+	require.NoError(t, Clone(template, filepath.Dir(path)))
+	fsys, err := New(template, prometheus.NewRegistry())
+	require.NoError(t, err)
+	open := func(fsys vfs.FS, path string, flag int) vfs.File {
+		f, err := fsys.Open(path, flag, 0)
+		require.NoError(t, err)
+		t.Cleanup(func() { f.Close() })
+		return f
+	}
+	_, want := vfs.VolumeOf(open(vfs.OS{}, filepath.Dir(path), os.O_RDONLY))
+	volume, found := vfs.VolumeOf(open(fsys, filepath.Dir(path), os.O_RDONLY))
+	require.Equal(t, want, found)
+	require.True(t, volume.Holds(open(fsys, path, os.O_RDWR)))
+	require.Nil(t, open(fsys, path, os.O_RDONLY).OSFile(), "a reader would get the zeros of the hole")
+}

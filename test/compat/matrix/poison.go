@@ -25,11 +25,11 @@ func runPoisoned(ctx context.Context, j *job) ([]result, error) {
 		return nil, err
 	}
 	defer modern.Close()
-	p := poisoned{shapeBuilder{j, modern}}
+	p := poisoned{&shapeBuilder{job: j, modern: modern}}
 	return runChecksWithin(ctx, j, 2*caseLimit, []check{{"streams", p.streams}, {"connect", p.connect}}), nil
 }
 
-type poisoned struct{ shapeBuilder }
+type poisoned struct{ *shapeBuilder }
 
 // poisonedOffsets are those that fill writes no number to: inside a batch, two whole batches, and the end of the log.
 var poisonedOffsets = []int64{1, 3, 4, 6}

@@ -42,7 +42,7 @@ func runShapes(ctx context.Context, j *job) ([]result, error) {
 	defer modern.Close()
 	limited, cancel := context.WithTimeout(ctx, caseLimit)
 	defer cancel()
-	builder, shapes := &shapeBuilder{j, modern}, j.client.shapes()
+	builder, shapes := &shapeBuilder{job: j, modern: modern}, j.client.shapes()
 	if err := builder.plantMirrored(limited); err != nil {
 		return nil, err
 	}

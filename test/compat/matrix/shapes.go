@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -142,6 +143,8 @@ func withStore(o *kafka.Options) error {
 type shapeBuilder struct {
 	job    *job
 	modern *modernClient
+	// restoring is held during a restore. The shapes are built at the same time, and a broker refuses a second restore.
+	restoring sync.Mutex
 }
 
 func (b *shapeBuilder) build(ctx context.Context, s shape) error {
@@ -296,6 +299,8 @@ func (b *shapeBuilder) deleteAndRestore(ctx context.Context, s shape) error {
 	if _, err := b.modern.admin.DeleteTopic(ctx, s.name); err != nil {
 		return err
 	}
+	b.restoring.Lock()
+	defer b.restoring.Unlock()
 	return b.command(ctx, "tier", "restore", s.name)
 }
 

@@ -164,6 +164,7 @@ func (n *Node) Launch() error {
 	go func() {
 		defer close(ended)
 		_ = cmd.Wait() // ProcessState has the result
+		killGroup(cmd)
 	}()
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -263,8 +264,17 @@ func (n *Node) Kill() {
 	if cmd == nil {
 		return
 	}
-	_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // it may have ended by itself
-	<-ended
+	select {
+	case <-ended: // That may have been long ago, and a node of another suite may have its process id by now.
+	default:
+		killGroup(cmd)
+		<-ended
+	}
+}
+
+// killGroup ends a node and all that it has started.
+func killGroup(cmd *exec.Cmd) {
+	_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // They may have ended by themselves.
 }
 
 // CPUTime returns what the node's last process has used. It must follow Stop or Kill.

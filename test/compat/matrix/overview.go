@@ -24,19 +24,24 @@ were left out, and why. [Other suites](../../test/suites.md) run Kafka Streams, 
 
 [` + "`make maintenance`" + `](../../test/ordinary/README.md#maintenance-beside-apache-kafka) takes nine libraries with their default settings through everyday
 events, on kbroker and on Apache Kafka 4.4.0. A library *fails* if an application gets an error, crashes, falls silent or skips records.
-Platformatic is ` + "`@platformatic/kafka`" + `, in versions 1.35 and 2.15. The table is from a busy machine with two cores, where Kafka fails more
-often than on an idle one. Failures that did not repeat are left out of its last column.
+Platformatic is ` + "`@platformatic/kafka`" + `, in versions 1.35 and 2.15. The table has the first round of each event,
+on two cores with no other work.
 
 | Event | Fail only on Kafka | Fail on both | Fail only on kbroker |
 |---|---|---|---|
-| A rolling restart, with or without TLS and SASL | KafkaJS, librdkafka, Platformatic 2 | kafka-go, Platformatic 1, Sarama | None |
-| A restart of all nodes | Java | All others but librdkafka | None |
-| A restart of a single node | kafka-python, librdkafka | franz-go, kafka-go, KafkaJS, Platformatic, Sarama | None |
-| ` + "`kill -9`" + ` | franz-go, KafkaJS, librdkafka | kafka-go, kafka-python, Platformatic, Sarama | None |
-| Elections, moves, or a new broker | KafkaJS, librdkafka, Sarama | kafka-go, Platformatic 1 | None |
-| A broker is drained and removed | None | kafka-go, Platformatic 1 | None |
-| A topic is deleted and created again | kafka-go | franz-go, Java, librdkafka, Platformatic, Sarama | None |
-| A start that waits, a new topic, added partitions, an idle connection | None | None | None |
+| A rolling restart | KafkaJS, librdkafka, Platformatic 2, Sarama | kafka-go, Platformatic 1 | None |
+| The same with TLS and SASL | librdkafka, Platformatic 2 | kafka-go, Platformatic 1, Sarama | None |
+| A restart of all nodes | None | franz-go, kafka-go, kafka-python, KafkaJS, Platformatic, Sarama | aiokafka, in one of three rounds |
+| A restart of a single node | None | The same | None |
+| ` + "`kill -9`" + ` | None | kafka-go, kafka-python, KafkaJS, Platformatic, Sarama | None |
+| Elections, moves, or a new broker | librdkafka; KafkaJS in moves | kafka-go, Platformatic 1 | None |
+| A broker is drained and removed | Sarama | kafka-go, Platformatic 1 | None |
+| A new topic | None | None | kafka-go, in one of three rounds |
+| A topic is deleted and created again | None | franz-go, Java, kafka-go, librdkafka, Platformatic, Sarama | None |
+| A start that waits, added partitions, an idle connection | None | None | None |
+
+aiokafka's transactional producer crashed as the last brokers closed their ports. kafka-go's producer did not find a topic a tenth of a
+second after its creation.
 
 The suite does not freeze brokers. kbroker replaces a leader that is frozen for two seconds, where Kafka waits for nine, and that can end the
 stream of a Platformatic 2 consumer. ` + "`failure.detection.enable=false`" + ` avoids it.

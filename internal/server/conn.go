@@ -177,9 +177,11 @@ func (c *conn) run() {
 func (c *conn) close(cause error) {
 	c.closeOnce.Do(func() {
 		c.cause = cause
+		// A waiting fetch is answered when its context ends. The queue is closed first, so that this answer is not sent (server.S16).
+		unsent := c.q.close()
 		c.endLife()
 		c.closeSocket(cause)
-		for _, p := range c.q.close() {
+		for _, p := range unsent {
 			c.countRequest(p, clienttable.Counts{})
 			p.discard()
 			c.s.metrics.ended(p)

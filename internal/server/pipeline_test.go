@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"sync"
 	"syscall"
@@ -391,6 +392,40 @@ func TestShutdownAnswersNoWaitingFetchOfAnApplication(t *testing.T) { // server.
 			time.Sleep(time.Second)
 		})
 	}
+}
+
+// A broker answers a waiting fetch when its context ends. That answer must not slip out while the socket is being closed (server.S16).
+func TestShutdownSendsNoAnswerThatTheCloseItselfCauses(t *testing.T) {
+	f := start(t, nil)
+	waits, replied := make(chan struct{}), make(chan struct{})
+	f.service.serve = func(ctx context.Context, _ *api.API, r *api.Request, reply func(api.Reply)) {
+		context.AfterFunc(ctx, func() {
+			reply(api.Reply{Direct: true, Message: r.Body.ResponseKind()})
+			close(replied)
+		})
+		close(waits)
+	}
+	c, accepted := net.Pipe()
+	f.pipes.conns <- lateClose{pipeConn{accepted, &net.TCPAddr{IP: net.ParseIP("10.0.0.1")}}, replied}
+	send(t, c, 1, fetchRequest(12))
+	<-waits
+	done := make(chan error)
+	go func() { done <- f.Shutdown(t.Context()) }()
+	received, err := io.ReadAll(c)
+	require.NoError(t, err)
+	require.Empty(t, received)
+	require.NoError(t, <-done)
+}
+
+// lateClose is a connection that stays open until a channel is closed.
+type lateClose struct {
+	net.Conn
+	after <-chan struct{}
+}
+
+func (l lateClose) Close() error {
+	<-l.after
+	return l.Conn.Close()
 }
 
 // Some clients take the end of a stream for a refused login when only ApiVersions was answered, and do not come back.

@@ -2,7 +2,6 @@ package replication
 
 import (
 	"context"
-	"fmt"
 	"slices"
 )
 
@@ -26,9 +25,9 @@ func (f *fetcher) syncAppends(ctx context.Context) {
 		if p.state != fetching { // mutant: hasty-follower
 			continue
 		}
-		if p.Abilities.AwaitsFirstSync() { // A whole new copy may have gigabytes to sync.
+		// A whole new copy may have gigabytes to sync. That is part of copying, and no finding. A slow disk has its own.
+		if p.Abilities.AwaitsFirstSync() {
 			f.detach(p, f.jobs, func(ctx context.Context, own *followed) outcome { return failure(own.Abilities.AwaitSync(ctx)) })
-			f.m.preparing.Note(p, fmt.Sprintf("%s has caught up, and waits for its disk to sync the copy", p.Name))
 			continue
 		}
 		if err := p.Abilities.AwaitSync(ctx); err != nil {

@@ -151,6 +151,24 @@ func TestANewReplicaSyncsOnceBeforeItJoinsAndDelaysNoOtherTopic(t *testing.T) {
 	})
 }
 
+// A large copy takes long to sync on a healthy disk too. A disk that is slow or hangs has findings of its own.
+func TestALongFirstSyncOfANewReplicaIsNoFinding(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, 2)
+		leader, follower := withPlainAndSyncedTopics(c)
+		c.createTopic("moved", []int32{1})
+		leader.must("moved", "a", "b")
+		release := follower.stall(faultfs.OpSync, "data/moved-0/00000000000000000000.log")
+		c.reassign("moved", 1, 2)
+		time.Sleep(20 * time.Second)
+		waiting, problems := follower.replica("moved").AwaitsFirstSync(), follower.b.fetchers.Problems()
+		release()
+		require.True(t, waiting)
+		require.Empty(t, problems)
+		c.settles("moved")
+	})
+}
+
 func TestAReplicaThatRestartsInItsCopyOfACompactedLogStillSyncs(t *testing.T) {
 	run(t, func(t *testing.T) {
 		c := newCluster(t, 2)

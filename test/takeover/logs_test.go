@@ -30,6 +30,8 @@ var ownErrors = []*regexp.Regexp{
 	regexp.MustCompile(`^Share session error .* no such share session found|^No share partition found .* while releasing`),
 	// A node that is stopping answers a request after it has removed its metrics.
 	regexp.MustCompile(`Exception when handling request.*\n.*NullPointerException.*\n.*RequestMetrics\.markErrorMeter`),
+	// A controller of 3.9 that is stopping answers the ApiVersions request of any client after it has shut down its Raft client.
+	regexp.MustCompile(`apiKey=API_VERSIONS.*\n.*NullPointerException.*ControllerServer\.raftManager\(\)" is null`),
 	// The machine is busy.
 	regexp.MustCompile(`Exceptionally slow controller event|controller event queue overloaded`),
 }
@@ -94,6 +96,8 @@ func TestKafkaErrorsAreFoundInBothLogFormats(t *testing.T) {
 	require.Equal(t, []string{three, four}, kafkaErrors(strings.Join([]string{
 		three, `{"level":"error","msg":"an ERROR of kbroker"}`, "2026-01-02T03:04:05.678Z main WARN no ERROR here", four,
 		"2026-01-02T03:04:05.678Z main ERROR Exceptionally slow controller event",
+		"2026-01-02 03:04:05,678 ERROR Unexpected error handling request RequestHeader(apiKey=API_VERSIONS, clientId=any)",
+		`java.lang.NullPointerException: the return value of "kafka.server.ControllerServer.raftManager()" is null`,
 	}, "\n")))
 	require.Regexp(t, badInput, three)
 	require.Regexp(t, badInput, four)

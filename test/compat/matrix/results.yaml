@@ -220,6 +220,8 @@ shapes-old:
 streams-state:
   kbroker:
     passed: 3
+  kbroker, secure:
+    passed: 3
 streams-tool:
   kbroker:
     passed: 4

@@ -36,10 +36,11 @@ func (c *cluster) requireFilled(topic string, count int) {
 
 // Some records are only in the tier, and others only in the journal. Kafka reads neither.
 func TestRemediesOfARefusedExport(t *testing.T) {
+	store := t.TempDir() // It is made before the nodes, so that it is removed after they have ended.
 	c := prepare(t, layout{dynamic: true})
 	n := c.Node(1)
 	require.NoError(t, os.RemoveAll(n.LogDir()))
-	require.NoError(t, n.Configure("remote.log.storage.system.enable=true", "remote.log.storage.url=file://"+t.TempDir(),
+	require.NoError(t, n.Configure("remote.log.storage.system.enable=true", "remote.log.storage.url=file://"+store,
 		"remote.log.manager.task.interval.ms=100"))
 	firstSegment := func(topic string) string { return filepath.Join(n.LogDir(), topic+"-0", "00000000000000000000.log") }
 	export := fmt.Sprintf("takeover export --config %s --release %s", n.ConfigFile(), c.version)

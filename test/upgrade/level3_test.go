@@ -21,8 +21,7 @@ import (
 // hasLevel3 reports whether a binary has tiered storage, the holds of groups and the schema registry.
 func hasLevel3(binary string) bool { return binary != first.binary && binary != second.binary }
 
-func enableLevel3(t *testing.T, nodes []*kafka.Node) {
-	store := t.TempDir()
+func enableLevel3(t *testing.T, store string, nodes []*kafka.Node) {
 	ports, err := kafka.FreePorts(len(nodes))
 	require.NoError(t, err)
 	for i, n := range nodes {

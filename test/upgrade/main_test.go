@@ -147,9 +147,11 @@ type cluster struct {
 
 // prepare writes the configuration of a cluster and starts nothing. settings are key=value.
 func prepare(t *testing.T, binary string, nodes int, settings ...string) *cluster {
+	// Cleanups run in reverse order, and a directory cannot be removed while a node writes to it. So the store comes first.
+	store := t.TempDir()
 	c := kit.Prepare(t, workspace, kafka.Options{Binary: binary, Nodes: nodes})
 	if hasLevel3(binary) {
-		enableLevel3(t, c.Nodes())
+		enableLevel3(t, store, c.Nodes())
 	}
 	for _, n := range c.Nodes() {
 		require.NoError(t, n.Configure(append([]string{"log.cleaner.backoff.ms=100", "broker.heartbeat.interval.ms=500"}, settings...)...))

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -78,7 +79,14 @@ func TestTestcontainers(t *testing.T) {
 	for _, m := range modules() {
 		for _, mode := range m.modes {
 			t.Run(m.name+"-"+mode, func(t *testing.T) {
-				bootstrap := m.start(t, mode+" "+oldTag)
+				bootstrap, err := m.start(t, mode+" "+oldTag)
+				// Testcontainers can execute its own start script while Docker is still writing it. No code of the image has run
+				// by then, and the image of Apache Kafka fails in the same way.
+				if err != nil && strings.Contains(err.Error(), "Text file busy") {
+					t.Log("Testcontainers executed its start script too early, so the container is started once more.")
+					bootstrap, err = m.start(t, mode+" "+oldTag)
+				}
+				require.NoError(t, err)
 				produceAt(t, bootstrap)
 				requireRecordsAt(t, bootstrap, kgo.ConsumerGroup("shop"))
 			})
@@ -86,7 +94,8 @@ func TestTestcontainers(t *testing.T) {
 	}
 }
 
-func (m module) start(t *testing.T, arguments string) (bootstrap string) {
+// start returns an error with the program's output if it ends without an address.
+func (m module) start(t *testing.T, arguments string) (bootstrap string, err error) {
 	dir, err := m.install(t.Context())
 	require.NoError(t, err)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), patience)
@@ -99,11 +108,14 @@ func (m module) start(t *testing.T, arguments string) (bootstrap string) {
 	out, err := cmd.StdoutPipe()
 	require.NoError(t, err)
 	require.NoError(t, cmd.Start())
+	line, err := bufio.NewReader(out).ReadString('\n')
+	if err != nil {
+		err = errors.Join(err, cmd.Wait())
+		return "", fmt.Errorf("the program printed no address: %w\n%s", err, &log)
+	}
 	t.Cleanup(func() {
 		in.Close()
 		require.NoError(t, cmd.Wait(), "%s", &log)
 	})
-	line, err := bufio.NewReader(out).ReadString('\n')
-	require.NoError(t, err)
-	return strings.TrimPrefix(strings.TrimSpace(line), "PLAINTEXT://")
+	return strings.TrimPrefix(strings.TrimSpace(line), "PLAINTEXT://"), nil
 }

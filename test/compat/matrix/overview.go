@@ -41,7 +41,8 @@ on two cores with no other work.
 | A start that waits, added partitions, an idle connection | None | None | None |
 
 aiokafka's transactional producer crashed as the last brokers closed their ports. kafka-go's producer did not find a topic a tenth of a
-second after its creation.
+second after its creation. Results vary with the load. On a busy machine, a move of their coordinator gave kafka-go's consumers an error in
+three of three rounds on kbroker, and in one on Kafka.
 
 The suite does not freeze brokers. kbroker replaces a leader that is frozen for two seconds, where Kafka waits for nine, and that can end the
 stream of a Platformatic 2 consumer. ` + "`failure.detection.enable=false`" + ` avoids it.

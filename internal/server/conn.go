@@ -228,11 +228,11 @@ func (p *pending) discard() {
 // covers it. That consumer then hangs for ever and reports nothing. A pause between the answer and the close is no remedy, because a
 // request that is sent meanwhile would get no answer. aiokafka ends a transactional producer if that happens to FindCoordinator.
 func (c *conn) stop() {
-	c.draining.Store(true)
 	if c.fromClient.Load() && c.q.isWaitingFor(kmsg.Fetch) { // mutant: ports/close-with-last-answer
 		c.close(errDraining)
-		return
 	}
+	// A reader that sees this flag ends the wait of its fetch, which is then answered. So the flag is set after the close.
+	c.draining.Store(true)
 	c.endWait()
 	_ = c.socket.SetReadDeadline(time.Unix(1, 0)) // wakes the reader; a closed socket needs no waking
 }

@@ -55,6 +55,9 @@ func (w *world) observeImage(img *metadata.Image) {
 			continue
 		}
 		w.notePartition(tp, p)
+		for _, l := range w.withoutCheckpoints {
+			l.observePartition(tp, p)
+		}
 		w.verifyGivingWay(last, img, tp)
 		leaders = append(leaders, p.Leader)
 		if s := w.streams[tp]; s != nil {

@@ -120,7 +120,7 @@ func (w *world) dataLost(e dataloss.Event) {
 		w.givenUp = true // the operator has removed a broker that an election was waiting for
 	case w.givenUp || w.scenario.lossy:
 	case e.Kind == dataloss.IncompleteLeader && w.powerFails: // a disk was replaced, and the controller cannot know what it held
-	case e.Kind == dataloss.IncompleteLeader && w.mayLookLost(model.TopicPartition{Topic: e.Topic, Partition: e.Partition}):
+	case e.Kind == dataloss.IncompleteLeader && w.mayLookLost(e):
 	case slices.ContainsFunc(w.damage, func(d damagedRange) bool { return d.explains(e) }):
 	default:
 		w.fail("a node reports a loss without a cause: %s: %v", e.Kind, e)

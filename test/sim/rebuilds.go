@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/base/dataloss"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
@@ -47,7 +48,9 @@ func (w *world) loseCheckpoints(n *node) func() {
 		return restart
 	}
 	w.note(n, "loses its checkpoints; empty files are left: %t", emptied)
-	w.withoutCheckpoints = append(w.withoutCheckpoints, &lostCheckpoints{node: n.id, folders: names, epoch: w.image.LastEpoch(n.id), image: w.image})
+	w.withoutCheckpoints = append(w.withoutCheckpoints, &lostCheckpoints{
+		node: n.id, folders: names, epoch: w.image.LastEpoch(n.id), image: w.image, rejoined: map[model.TopicPartition]int32{},
+	})
 	for _, name := range names {
 		path := filepath.Join(logDir, name)
 		if strings.HasSuffix(path, "-checkpoint") && n.data.Remove(path) == nil && emptied {
@@ -80,18 +83,40 @@ type lostCheckpoints struct {
 	epoch   int64
 	// image follows the metadata until the node is back. It is wrong to doubt a replica that is assigned later.
 	image *metadata.Image
+	// rejoined has the leader epoch in which a replica was first in sync after that. No later election may doubt it.
+	rejoined map[model.TopicPartition]int32
+}
+
+func (l *lostCheckpoints) isBack() bool {
+	b := l.image.Broker(l.node)
+	return b != nil && b.Epoch != l.epoch && !b.Fenced
 }
 
 func (l *lostCheckpoints) observe(img *metadata.Image) {
-	if b := l.image.Broker(l.node); b == nil || b.Epoch == l.epoch || b.Fenced {
+	if !l.isBack() {
 		l.image = img
+	}
+}
+
+func (l *lostCheckpoints) observePartition(tp model.TopicPartition, p *metadata.Partition) {
+	if _, known := l.rejoined[tp]; !known && l.isBack() && p.Leader != model.NoLeader && slices.Contains(p.ISR, l.node) {
+		l.rejoined[tp] = p.LeaderEpoch
 	}
 }
 
 // mayLookLost reports whether a replica had no folder yet when its node lost the checkpoints. The node then cannot tell that it
 // never had one, so an election has to report that records may be lost. The streams still check that none are.
-func (w *world) mayLookLost(tp model.TopicPartition) bool {
+func (w *world) mayLookLost(e dataloss.Event) bool {
+	tp := model.TopicPartition{Topic: e.Topic, Partition: e.Partition}
+	now := w.image.Partition(tp)
+	isCertain := e.From != model.NoOffset && e.From < e.Committed
+	if now == nil || isCertain {
+		return false
+	}
 	return slices.ContainsFunc(w.withoutCheckpoints, func(l *lostCheckpoints) bool {
+		if epoch, rejoined := l.rejoined[tp]; rejoined && now.LeaderEpoch > epoch {
+			return false
+		}
 		p := l.image.Partition(tp)
 		return p != nil && slices.Contains(p.Replicas, l.node) && !slices.Contains(l.folders, tp.String())
 	})

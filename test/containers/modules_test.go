@@ -82,7 +82,7 @@ func TestTestcontainers(t *testing.T) {
 				bootstrap, err := m.start(t, mode+" "+oldTag)
 				// Testcontainers can execute its own start script while Docker is still writing it. No code of the image has run
 				// by then, and the image of Apache Kafka fails in the same way.
-				if err != nil && strings.Contains(err.Error(), "Text file busy") {
+				if err != nil && strings.Contains(err.Error(), "testcontainers_start.sh: /bin/bash: bad interpreter: Text file busy") {
 					t.Log("Testcontainers executed its start script too early, so the container is started once more.")
 					bootstrap, err = m.start(t, mode+" "+oldTag)
 				}

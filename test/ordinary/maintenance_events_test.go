@@ -67,7 +67,7 @@ type trial struct {
 type harmByLibrary = map[string]*apps.Harm
 
 // play returns what the applications of each library have seen of the event.
-func (e maintenanceEvent) play(t *testing.T, w *kafka.Workspace, o kafka.Options, libraries []apps.Library) harmByLibrary {
+func (e maintenanceEvent) play(t *testing.T, w *kafka.Workspace, o kafka.Options, round int, libraries []apps.Library) harmByLibrary {
 	voters := 3
 	if e.single {
 		voters = 1
@@ -96,6 +96,9 @@ func (e maintenanceEvent) play(t *testing.T, w *kafka.Workspace, o kafka.Options
 		e.before(c)
 		c.run.Settle()
 	}
+	// The applications settle in step with the writes, so without this wait each round would begin at about the same moment between two
+	// records. The rounds would then repeat one piece of bad luck, such as a record that all groups get just before their coordinator moves.
+	c.run.SleepFor(float64(round%decisiveRounds) / decisiveRounds)
 	began := time.Now()
 	e.do(c)
 	harm := c.run.Harm(began)

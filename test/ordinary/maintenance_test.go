@@ -150,7 +150,7 @@ func (c *contest) play(t *testing.T, e maintenanceEvent, software kafka.Software
 			o.JVM, err = c.workspace.QuickJVM(t.Context(), kafka.DefaultVersion)
 			require.NoError(t, err)
 		}
-		harm = e.play(t, c.workspace, o, libraries)
+		harm = e.play(t, c.workspace, o, round, libraries)
 	})
 	return harm
 }

@@ -69,6 +69,11 @@ func crowdOf(libraries []Library) (all []Application) {
 	return all
 }
 
+// SleepFor waits for a fraction of the time between two writes to Feed.
+func (r *Run) SleepFor(fraction float64) {
+	time.Sleep(time.Duration(fraction * float64(r.pace)))
+}
+
 // Idle lets the applications work for some time. It counts that time in writes to Feed, so a busy machine gets more.
 func (r *Run) Idle(d time.Duration) {
 	r.waitAtMost(d, func() bool { return false })

@@ -56,7 +56,7 @@ func compileJava(ctx context.Context, source, dir string) ([]string, error) {
 
 func installPython(ctx context.Context, name, _ string) ([]string, error) {
 	python, err := clients.Python(ctx, io.Discard)
-	return []string{python, "drivers/first_reads.py", name}, err
+	return []string{"env", "PYTHONPATH=../internal/apps/clients", python, "-B", "drivers/first_reads.py", name}, err
 }
 
 func installKafkaJS(ctx context.Context, _, _ string) ([]string, error) {

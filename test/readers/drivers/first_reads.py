@@ -73,6 +73,7 @@ def with_librdkafka(request: Request) -> None:
 
 
 def with_kafka_python(request: Request) -> None:
+    import kafka_python_lock  # noqa: F401
     from kafka import KafkaConsumer, TopicPartition
     from kafka.errors import KafkaError
 

@@ -2,6 +2,7 @@
 
 import time
 
+import kafka_python_lock  # noqa: F401
 from applications import VALUE, Application, serve
 from kafka import KafkaConsumer, KafkaProducer
 from kafka.errors import KafkaError

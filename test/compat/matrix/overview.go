@@ -44,6 +44,9 @@ aiokafka's transactional producer crashed as the last brokers closed their ports
 second after its creation. Results vary with the load. On a busy machine, a move of their coordinator gave kafka-go's consumers an error in
 three of three rounds on kbroker, and in one on Kafka.
 
+A KafkaJS consumer reads a record again if its coordinator moves before it has committed it. While a broker was drained, that happened in 4 of 12
+rounds on kbroker and in 1 of 10 on Kafka, where no records arrived for half a second around the move.
+
 The suite does not freeze brokers. kbroker replaces a leader that is frozen for two seconds, where Kafka waits for nine, and that can end the
 stream of a Platformatic 2 consumer. ` + "`failure.detection.enable=false`" + ` avoids it.
 

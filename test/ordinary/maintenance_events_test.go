@@ -35,6 +35,8 @@ type maintenanceEvent struct {
 	settings []string
 	// intends lists the harm that is the purpose of the event.
 	intends []apps.HarmKind
+	// rereaders is how the names of the groups begin that are known to read records again. docs/understand/differences.md must list the case.
+	rereaders string
 }
 
 var maintenanceEvents = []maintenanceEvent{
@@ -42,7 +44,9 @@ var maintenanceEvents = []maintenanceEvent{
 	{name: "secure-rolling-restart", do: (*trial).restartInTurn, secure: true},
 	{name: "full-restart", do: (*trial).restartAll, hangsRarely: true},
 	{name: "single-restart", do: (*trial).restartAll, single: true},
-	{name: "crash", do: (*trial).crashOne},
+	// kafka-go learns that its coordinator is gone only at its next heartbeat, and cannot commit what it gets until then. kbroker delivers
+	// records again before that heartbeat, where Kafka delivers none for nine seconds.
+	{name: "crash", do: (*trial).crashOne, rereaders: "kafka-go-group"},
 	{name: "waiting-start", do: (*trial).startInVain, spare: true},
 	{name: "elections", do: (*trial).electInTurn},
 	{name: "moves", before: (*trial).startSpare, do: (*trial).moveToSpare, spare: true},
@@ -106,8 +110,36 @@ func (e maintenanceEvent) play(t *testing.T, w *kafka.Workspace, o kafka.Options
 		for _, kind := range e.intends {
 			delete(h.Victims, kind)
 		}
+		for _, example := range e.takeKnownDuplicates(h) {
+			t.Logf("a known duplicate: %s", example)
+		}
 	}
 	return harm
+}
+
+// takeKnownDuplicates removes the duplicates of the event's rereaders from a library's harm, and returns them.
+func (e maintenanceEvent) takeKnownDuplicates(h *apps.Harm) (known []string) {
+	if e.rereaders == "" || h.Victims == nil {
+		return nil
+	}
+	var others []string
+	for _, example := range h.Victims[apps.Duplicate] {
+		if strings.HasPrefix(example, e.rereaders) {
+			known = append(known, example)
+		} else {
+			others = append(others, example)
+		}
+	}
+	h.Victims[apps.Duplicate] = others
+	return known
+}
+
+func TestOnlyKnownDuplicatesAreExcused(t *testing.T) {
+	group, writer := "kafka-go-group-0: read twice", "kafka-go-producer: written twice"
+	h := &apps.Harm{Victims: map[apps.HarmKind][]string{apps.Duplicate: {group, writer}, apps.Reset: {group}}}
+	assert.Empty(t, maintenanceEvent{}.takeKnownDuplicates(h))
+	assert.Equal(t, []string{group}, maintenanceEvent{rereaders: "kafka-go-group"}.takeKnownDuplicates(h))
+	assert.Equal(t, map[apps.HarmKind][]string{apps.Duplicate: {writer}, apps.Reset: {group}}, h.Victims)
 }
 
 // prepareSpare takes the last node out of the quorum.

@@ -45,7 +45,8 @@ second after its creation. Results vary with the load. On a busy machine, a move
 three of three rounds on kbroker, and in one on Kafka.
 
 A KafkaJS consumer reads a record again if its coordinator moves before it has committed it. While a broker was drained, that happened in 4 of 12
-rounds on kbroker and in 1 of 10 on Kafka, where no records arrived for half a second around the move.
+rounds on kbroker and in 1 of 10 on Kafka, where no records arrived for half a second around the move. After the coordinator was killed,
+22 of 24 groups of kafka-go read a record again on kbroker, and paused for at most 2.3 seconds. On Kafka at most two did, and the longest pause was 41 seconds.
 
 The suite does not freeze brokers. kbroker replaces a leader that is frozen for two seconds, where Kafka waits for nine, and that can end the
 stream of a Platformatic 2 consumer. ` + "`failure.detection.enable=false`" + ` avoids it.

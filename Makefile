@@ -250,6 +250,7 @@ maintenance: ## applications of nine client libraries through restarts and other
 readers: ## eight client libraries read compacted topics while replicas come and go; needs Java, Python and npm: SHORT=1 SEED=7 CLIENTS=java,kafkajs TOPICS=tiered RETENTION=1m SOFTWARE=kafka KBROKER=binary
 	$(GO) test -v -count=1 -timeout 90m $(if $(SHORT),-short) -run '^TestEveryReaderEndsRight$$' ./test/readers -readers -software $(SOFTWARE) -seed $(or $(SEED),1) \
 	  -clients '$(CLIENTS)' -topics '$(TOPICS)' -retention $(or $(RETENTION),$(if $(SHORT),12s,20s)) $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')
+	$(if $(SHORT)$(CLIENTS)$(TOPICS),,$(GO) test -v -count=1 -timeout 30m -run '^TestReadersThatWereAway' ./test/readers -readers $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))'))
 
 .PHONY: tables
 tables: ## produce and copy on tables that Java, librdkafka and Sarama write; also runs the manual's examples; needs Java and Python: KBROKER=binary

@@ -44,6 +44,15 @@ func (b *Backlog) add(list spans, from, atMs int64) (count int64) {
 	return count
 }
 
+// Spans says where the tombstones are, and what they take on the disk.
+func (h *Retained) Spans() []coord.Span {
+	list := make([]coord.Span, len(h.tombstoneSpans))
+	for i, s := range h.tombstoneSpans {
+		list[i] = coord.Span{First: s.first, End: s.end, Bytes: s.bytes}
+	}
+	return list
+}
+
 // span counts the tombstones, or the markers, in the offsets [first, end). Their delete horizons lie between earliest and latest.
 type span struct{ first, end, count, bytes, earliest, latest int64 }
 

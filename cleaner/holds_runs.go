@@ -13,13 +13,13 @@ import (
 const maxRuns = 4096
 
 // TombstoneRuns lists the tombstones in the offsets [from, to) that have a delete horizon. If there are thousands of
-// different horizons, it lists only the first. throttle is as in Settings. It fails with seglog.ErrChanged if the log was
+// different horizons, it merges those that are close. throttle is as in Settings. It fails with seglog.ErrChanged if the log was
 // truncated or lost segments under it.
 func TombstoneRuns(ctx context.Context, l Log, from, to int64, throttle func(context.Context, int) error) ([]coord.Run, error) {
 	var runs []coord.Run
 	w := newWorker()
 	err := searchBatches(l, from, func(b record.Batch, _ int64) error {
-		if b.BaseOffset() >= to || len(runs) >= maxRuns {
+		if b.BaseOffset() >= to {
 			return errSearchDone
 		}
 		horizon, stamped := b.DeleteHorizon()
@@ -42,12 +42,12 @@ func TombstoneRuns(ctx context.Context, l Log, from, to int64, throttle func(con
 }
 
 func extendRuns(runs []coord.Run, next coord.Run) []coord.Run {
-	if len(runs) >= maxRuns {
-		return runs
-	}
 	if n := len(runs); n > 0 && runs[n-1].DueMs == next.DueMs {
 		runs[n-1].End = next.End
 		return runs
+	}
+	if len(runs) >= maxRuns {
+		runs = coord.Thin(runs, maxRuns/2)
 	}
 	return append(runs, next)
 }

@@ -30,9 +30,14 @@ const (
 	readersTime     = "readers-time"
 	compactedSource = "compacted-source"
 	permits         = "permits"
+	laterPass       = "waiting-for-a-pass"
+	room            = "room"
+	allGroups       = "holds-of-all-groups"
 )
 
-var breakableRules = []string{coordination, compactedFirst, loweredOffsets, incarnations, storedProgress, readersTime, compactedSource, permits}
+var breakableRules = []string{
+	coordination, compactedFirst, loweredOffsets, incarnations, storedProgress, readersTime, compactedSource, permits, laterPass, room, allGroups,
+}
 
 // cluster is one partition for the stories. Its logs, passes, machines and decisions are the product's. The cluster itself stands in
 // for the controller, replication and the network, which all act at once and lose nothing.
@@ -50,6 +55,9 @@ type cluster struct {
 	// history is what the producers have written, and sequences are their next sequence numbers.
 	history   []written
 	sequences map[int64]int32
+	// roomBytes is the room for tombstones. It is 0 while the topic has max.compaction.lag.ms, as it does at first.
+	roomBytes int64
+	requests  coord.Requests
 }
 
 type storedInMetadata struct {
@@ -70,6 +78,8 @@ type broker struct {
 	fetchBelow     int64
 	disk, snapshot *lab
 	machine        *coord.Machine
+	// lastPassMs is when this process has last compacted new records.
+	lastPassMs int64
 }
 
 func (b *broker) replica() coord.Replica { return coord.Replica{ID: b.id, Incarnation: b.incarnation} }
@@ -78,8 +88,8 @@ type consumer struct {
 	name   string
 	offset int64
 	values map[string]string
-	// held is set if the topic waits for its group.
-	held bool
+	// inGroup is set if it commits its offset, and held if the topic names its group.
+	inGroup, held bool
 }
 
 type written struct {
@@ -126,7 +136,7 @@ func (c *cluster) mustLeader() *broker {
 // start gives a broker a new process, which knows only the progress on its disk.
 func (c *cluster) start(b *broker, fetchBelow int64) {
 	b.running, b.fetchBelow = true, fetchBelow
-	b.starts++
+	b.starts, b.lastPassMs = b.starts+1, 0
 	progress := coord.Progress{CleanUpTo: b.disk.clean, TxnFreeUpTo: b.disk.clean}
 	b.machine = coord.New(progress, coord.Limits{}, b.disk.log.LogEndOffset())
 }
@@ -286,13 +296,16 @@ func (c *cluster) compact(b *broker) {
 	settings.DeletedBelow = disk.log.LogStartOffset()
 	result, err := cleaner.Run(c.t.Context(), disk.log, assessment, c.decide(b).Limits, c.now, settings)
 	require.NoError(c.t, err)
+	if result.CleanUpTo > disk.clean {
+		b.lastPassMs = c.now.UnixMilli()
+	}
 	disk.clean, disk.held = result.CleanUpTo, result.Retained
 	b.machine.Compacted(result.Progress)
 }
 
 func (c *cluster) facts(b *broker) coord.Facts {
 	f := coord.Facts{
-		Replicas: b.machine.Limits(), Readers: c.readerFacts(b), Released: c.metadata.permit,
+		Replicas: b.machine.Limits(), Readers: c.readerFacts(b), Released: c.metadata.permit, ErasedBelow: c.requests.ErasedBelow,
 		End: b.disk.log.LastStableOffset(), NowMs: c.now.UnixMilli(), ClockTrusted: true,
 	}
 	for _, e := range b.entries() {
@@ -418,15 +431,35 @@ func (c *cluster) storeProgress() {
 	}
 }
 
-// issuePermit asks the held groups about the tombstones that nothing else keeps.
+// keeping asks which of the leader's tombstones stay for readers.
+func (c *cluster) keeping() coord.Keeping {
+	disk := c.leader.disk
+	f := coord.KeepFacts{
+		Runs: disk.held.Runs(), Spans: disk.held.Spans(), From: c.metadata.permit, RoomBytes: c.roomBytes, LastPassMs: c.leader.lastPassMs,
+		Requests: c.requests, RetentionMs: disk.cfg.DeleteRetention.Milliseconds(), HasMaxLag: c.roomBytes == 0, TimeoutMs: -1,
+	}
+	switch c.without {
+	case laterPass:
+		f.LastPassMs = c.now.UnixMilli()
+	case room:
+		f.RoomBytes = 0
+	case allGroups:
+		f.TimeoutMs = 0
+	}
+	return coord.Keep(&f, c.now.UnixMilli())
+}
+
+// issuePermit asks the groups about the tombstones that nothing else keeps.
 func (c *cluster) issuePermit() {
-	facts := c.facts(c.leader)
-	facts.Released = coord.NoHold
+	facts, keeping := c.facts(c.leader), c.keeping()
+	facts.Released = keeping.Below
 	decision := coord.Decide(facts)
 	lowest := coord.NoHold
 	for _, r := range c.consumers {
 		if r.held {
 			lowest = min(lowest, r.offset)
+		} else if r.inGroup {
+			lowest = min(lowest, max(r.offset, keeping.AllGroupsFrom))
 		}
 	}
 	var hold coord.Hold

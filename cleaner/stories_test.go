@@ -142,6 +142,13 @@ func (c *cluster) do(cmd command) {
 		c.read(args[0], cmd.from, cmd.upTo)
 	case "hold":
 		c.consumer(args[0]).held = true
+	case "group":
+		c.consumer(args[0]).inGroup = true
+	case "room":
+		c.roomBytes = c.number(args[0])
+	case "erase":
+		c.write(0, args)
+		c.requests.ErasedBelow = c.leader.disk.log.LogEndOffset()
 	case "wait":
 		d, err := time.ParseDuration(args[0])
 		require.NoError(c.t, err)

@@ -23,7 +23,9 @@ func TestSearchesInRunsWithUnorderedHorizons(t *testing.T) {
 	require.Equal(t, -1, orNone(FirstDue(runs, 40)))
 	require.Equal(t, 200, orNone(NextDue(runs, 100)))
 	require.Equal(t, -1, orNone(NextDue(runs, 400)))
-	require.Equal(t, runs, Coarsen(runs, 4, 0))
+	require.Equal(t, runs[1:3], Between(runs, 10, 21))
+	require.Equal(t, runs[1:2], Between(runs, 10, 20))
+	require.Empty(t, Between(runs, 15, 15))
 	for _, c := range []struct {
 		limit, end, cutFrom int64
 		cut                 bool

@@ -12,9 +12,9 @@ import "math"
 //     [Progress].
 //  2. A consumer may just have got k=old from the last such replica. It has delete.retention.ms from then on to reach 150. See
 //     [ReaderFacts].
-//  3. A consumer group that the topic waits for may stand before 150. So the leader asks the groups, and then gives a permit. See
-//     [GroupRules].
-//  4. If 150 is the last record, clients wait for it to learn that they have reached the end of the log.
+//  3. A consumer may be away for longer than that. So the tombstone stays while it is cheap, and then while a group holds it. The leader
+//     gives a permit when both have ended. See [Keep] and [GroupRules].
+//  4. If 150 is the last record, clients wait for it to learn that they have reached the end of the log. Only an erasure outweighs that.
 //
 // A marker waits in the same way, except for the permit: a group gets no records from a marker, so it has nothing to miss.
 func Decide(f Facts) Decision {
@@ -33,12 +33,12 @@ func Decide(f Facts) Decision {
 		d.waitsForReaders = true
 	}
 
-	// 3. The consumer groups.
+	// 3. The consumers that are away.
 	permitted := d.afterReaders.withPermit(f.Released)
 
 	// 4. The end of the log.
 	d.Last = max(f.End-1, 0)
-	d.LastData = max(f.DataEnd-1, 0)
+	d.LastData = max(f.DataEnd-1, min(f.ErasedBelow, f.DataEnd), 0)
 	if !d.Paused {
 		d.Limits = permitted.lowered(Limits{TombstonesBelow: d.LastData, MarkersBelow: d.Last})
 	}
@@ -59,9 +59,11 @@ type Facts struct {
 	Readers *ReaderFacts
 	// Tier is nil unless the topic is tiered.
 	Tier *TierFacts
-	// Released is the offset below which the leader's permit lets tombstones go. It is NoHold if the topic needs no permit, as
-	// the coordinators' own topics do not.
+	// Released is the offset below which the leader's permit lets tombstones go. It is NoHold in the coordinators' own topics.
+	// In a cluster that has no permits yet, it is Keeping.Below.
 	Released int64
+	// ErasedBelow is Requests.ErasedBelow. A tombstone below it does not stay for being the last record.
+	ErasedBelow int64
 	// End is the last stable offset. DataEnd is lower if it is known that only markers lie between them, and equal otherwise.
 	//
 	// The record before each of them stays. Apache Kafka never compacts the end of a log, so some clients read until they have got the
@@ -144,7 +146,7 @@ const (
 	ForReplicas
 	// ForTier means that the tier is not compacted past it, or not for long enough.
 	ForTier
-	// ForRelease means that the leader has given no permit for it. That may wait for a group, a coordinator or the controller.
+	// ForRelease means that the leader has given no permit for it. It stays for readers, or waits for a coordinator or the controller.
 	ForRelease
 	// ForNextRecord means that it is the last record of the log.
 	ForNextRecord

@@ -32,6 +32,7 @@
 //	follower.go  when a follower reports, and which requests it refuses
 //	messages.go  what the two send to each other
 //	rises.go     the time that consumers get after a limit has risen
+//	keep.go      how long a tombstone stays beyond that, for consumers that are away
 //	recorded.go  the defense against a disk that is restored from a snapshot
 //	overdue.go   the end of the wait for a replica that does not compact, or stays away
 //
@@ -41,6 +42,6 @@
 // metadata. The exported names call that permit a release. The files named takeover_*.go are for clusters in which Apache Kafka still has
 // replicas, or had them.
 //
-// Rule numbers refer to the tables in docs/internals: R and M to compaction.md, G to group-holds.md, and T to tier-compaction.md. A comment
+// Rule numbers refer to the tables in docs/internals: R, S and M to compaction.md, G to group-holds.md, and T to tier-compaction.md. A comment
 // that begins with "mutant:" marks a line that a test switches off, to show that the rule is needed.
 package coord

@@ -2,7 +2,6 @@ package coord
 
 import (
 	"flag"
-	"math/rand/v2"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -111,20 +110,18 @@ func TestPatternsOfGroups(t *testing.T) {
 	}
 }
 
-func TestCoarseRunsNeverWarnTooLate(t *testing.T) {
-	rng := rand.New(rand.NewPCG(1, 2))
-	for range 200 {
-		var runs []Run
-		for i := range rng.Int64N(40) {
-			runs = append(runs, Run{End: 2*i + 1, DueMs: 10*i + rng.Int64N(100)})
+// A pass every minute for a month must not make the oldest tombstones look young, or leave the newest out.
+func TestThinnedRunsAreNeverEarlyAndHardlyLate(t *testing.T) {
+	const passes, minuteMs, maxRuns = 43_200, 60_000, 256
+	var runs []Run
+	for i := range int64(passes) {
+		if runs = append(runs, Run{End: i + 1, DueMs: i * minuteMs}); len(runs) > maxRuns {
+			runs = Thin(runs, maxRuns/2)
 		}
-		coarse := Coarsen(runs, 8, rng.Int64N(500))
-		require.LessOrEqual(t, len(coarse), 8)
-		for from := range int64(80) {
-			exact, unread := FirstDue(runs, from)
-			shown, warned := FirstDue(coarse, from)
-			require.True(t, unread == warned && shown <= exact, "%v from %d", runs, from)
-		}
+	}
+	for i := range int64(passes) {
+		late := Above(runs, i)[0].DueMs - i*minuteMs
+		require.True(t, late >= 0 && late <= 4*passes*minuteMs/maxRuns, "the tombstone at %d is %d ms late", i, late)
 	}
 }
 

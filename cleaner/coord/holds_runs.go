@@ -21,6 +21,15 @@ func Above(runs []Run, from int64) []Run {
 	return runs
 }
 
+// Between returns the runs that may have a tombstone in the offsets [from, to).
+func Between(runs []Run, from, to int64) []Run {
+	if from >= to {
+		return nil
+	}
+	runs = Above(runs, from)
+	return runs[:min(len(runs)-len(Above(runs, to-1))+1, len(runs))]
+}
+
 // FirstDue returns the earliest horizon of the tombstones at or above an offset. It returns false if there are none.
 func FirstDue(runs []Run, from int64) (dueMs int64, ok bool) {
 	for _, r := range runs {
@@ -70,25 +79,21 @@ func (f *ReaderFacts) Postpone(runs []Run, first, limit int64) []Run {
 	return runs
 }
 
-// Coarsen merges neighbors until at most n runs are left, which divide the time until the last horizon evenly. No
-// tombstone appears to be due later than it is.
-func Coarsen(runs []Run, n int, nowMs int64) []Run {
-	if len(runs) <= n {
-		return runs
-	}
-	last := nowMs
-	for _, r := range runs {
-		last = max(last, r.DueMs)
-	}
-	width, slot := (last-nowMs)/int64(n)+1, int64(-1)
-	var out []Run
-	for _, r := range runs {
-		if at := (max(r.DueMs, nowMs) - nowMs) / width; at > slot {
-			out, slot = append(out, r), at
-			continue
+// Thin merges neighbors until at most n runs are left, which must be two or more. A merged run is due when its last part is.
+//
+// It merges the runs whose horizons lie in the same interval, and doubles the intervals until that is enough. They are aligned, so a
+// list that is thinned again and again ends as if that had happened once, and no horizon moves by more than one interval.
+func Thin(runs []Run, n int) []Run {
+	for shift := 1; len(runs) > n; shift++ {
+		var merged []Run
+		for _, r := range runs {
+			if last := len(merged) - 1; last >= 0 && uint64(merged[last].DueMs)>>shift == uint64(r.DueMs)>>shift {
+				merged[last] = Run{End: r.End, DueMs: max(merged[last].DueMs, r.DueMs)}
+			} else {
+				merged = append(merged, r)
+			}
 		}
-		merged := &out[len(out)-1]
-		merged.End, merged.DueMs = r.End, min(merged.DueMs, r.DueMs)
+		runs = merged
 	}
-	return out
+	return runs
 }

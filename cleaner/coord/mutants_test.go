@@ -18,6 +18,8 @@ import (
 var mutations = map[string]mutate.Mutation{
 	"R1": mutate.NextIteration, "R2": mutate.ConditionFalse, "R4": mutate.SkipStatement, "R5": mutate.ConditionFalse, "R6": mutate.ConditionTrue,
 	"R14": mutate.ConditionFalse, "R15": mutate.ConditionFalse, "R16": mutate.ConditionFalse,
+	"S1": mutate.SkipStatement, "S2": mutate.ConditionFalse, "S3": mutate.ConditionFalse, "S4": mutate.SkipStatement,
+	"S5": {Target: mutate.Statement, Format: "if k.AllGroupsFrom = 0; !%[2]s { %[1]s }"}, "S6": mutate.ConditionTrue, "S7": mutate.SkipStatement,
 	"G1": mutate.SkipStatement, "G2": mutate.ConditionFalse, "G3": mutate.SkipStatement,
 	"G6": mutate.ConditionFalse, "G7": mutate.ConditionFalse, "G8": mutate.ConditionFalse, "G9": mutate.SkipStatement,
 	"G10": alsoIf("c.To >= gone.Below"), "G11": mutate.ConditionTrue, "G12": mutate.ConditionFalse,

@@ -308,17 +308,6 @@ groups:
           summary: "Broker {{ $labels.broker }} of {{ $labels.job }} holds back the removal of tombstones and markers."
           description: They slow down reads from the start and failovers of coordinators. The broker is down, out of sync or not compacting; kbroker health says which, and what to do.
 
-      # The time left starts at delete.retention.ms. Shorten "for" if a topic has less than an hour of that.
-      - alert: KbrokerGroupWillMissTombstones
-        expr: |
-          min by (job, group, topic) (kbroker_consumer_tombstone_deadline_seconds) < 12 * 3600
-          unless on (job, group, topic) kbroker_consumer_missed_tombstones_partitions
-        for: 10m
-        labels: {severity: warning}
-        annotations:
-          summary: "Group {{ $labels.group }} will miss tombstones of {{ $labels.topic }} in {{ $value | humanizeDuration }}."
-          description: Let it catch up, or add it to the topic's compaction.coordination.groups. kbroker group describe gives the command.
-
       - alert: KbrokerGroupMissedTombstones
         expr: sum by (job, group, topic) (kbroker_consumer_stale_partitions) > 0
         labels: {severity: critical}

@@ -27,6 +27,7 @@ func TestBrokerThatBlocksRemovalIsLogged(t *testing.T) {
 		}
 		for _, topic := range []string{"t", "u"} {
 			c.createTopic(topic, []int32{1, 2, 3}, append([]string{"delete.retention.ms", "7200000"}, tiny...)...)
+			c.configure(topic, "max.compaction.lag.ms", "9223372036854775807")
 		}
 		time.Sleep(time.Minute)
 		c.nodes[3].shutDown(false)
@@ -56,6 +57,8 @@ func TestBrokerThatBlocksRemovalIsLogged(t *testing.T) {
 		require.EqualValues(t, 2, fields["partitions"])
 		time.Sleep(24 * time.Hour)
 		require.Len(t, said(), 2)
+		c.configure("t", "max.compaction.lag.ms", distantDeadline)
+		c.configure("u", "max.compaction.lag.ms", distantDeadline)
 		c.nodes[3].start()
 		time.Sleep(5 * time.Hour)
 		require.Len(t, said(), 2)

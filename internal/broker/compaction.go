@@ -68,7 +68,7 @@ func (b *Broker) Compact(t *metadata.Topic, targets []private.CompactTarget) ([]
 		if r, err := b.lookup(TopicRef{ID: t.ID}, target.Partition); err != nil {
 			replicas[i].WaitsFor = "its log to come online; if that lasts, see kbroker health"
 		} else {
-			replicas[i] = private.CompactProgress(r.compaction.Force(target.UpTo))
+			replicas[i] = r.compaction.Request(target)
 		}
 	}
 	return replicas, nil

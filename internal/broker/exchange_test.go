@@ -52,7 +52,7 @@ func (n *clusterNode) produceBuilt(topic string, partition int32, b *record.Buil
 }
 
 // tiny are the settings of compacted topics with a batch to a segment.
-var tiny = []string{"cleanup.policy", "compact", "internal.segment.bytes", "100", "min.cleanable.dirty.ratio", "0.01"}
+var tiny = []string{"cleanup.policy", "compact", "max.compaction.lag.ms", distantDeadline, "internal.segment.bytes", "100", "min.cleanable.dirty.ratio", "0.01"}
 
 func (n *clusterNode) limits(topic string) coord.Limits {
 	_, limits := n.replica(topic).compaction.Offsets()
@@ -171,3 +171,6 @@ func BenchmarkIdlePartitions(b *testing.B) {
 		b.StartTimer()
 	}
 }
+
+// distantDeadline is a max.compaction.lag.ms of one year. It causes no pass, but tombstones then go as soon as no replica needs them.
+const distantDeadline = "31536000000"

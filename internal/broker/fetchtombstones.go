@@ -2,6 +2,7 @@ package broker
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -9,6 +10,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator/readers/clients"
 	"github.com/kbroker/kbroker/partition"
+	"github.com/kbroker/kbroker/partition/producer"
 	"github.com/kbroker/kbroker/partition/segment"
 )
 
@@ -35,6 +37,7 @@ func (op *fetchOp) checkTombstones(r *replica, p *FetchPartition, res *FetchedPa
 		if f.LogStart < p.Offset && p.Offset < removal.Below {
 			f.FirstRecord = firstRecordOffset(&res.Read)
 		}
+		f.HasTransactions = p.Offset <= f.LogStart && hasTransactions(log, f.Client)
 		verdict = op.b.o.Clients.Judge(&r.consumers, &f)
 	}
 	if verdict == clients.Serve {
@@ -56,9 +59,26 @@ func (q *offsetQuery) beginRead(req *ListOffsetsRequest, offset int64) {
 		return
 	}
 	f := clients.Fetch{Client: req.Client, Partition: id, Offset: offset, FoundByTime: true, ReadCommitted: req.ReadCommitted,
-		Image: img, Config: log.Config(), NowMs: time.Now().UnixMilli()}
+		HasTransactions: hasTransactions(log, req.Client), Image: img, Config: log.Config(), NowMs: time.Now().UnixMilli()}
 	_, f.EpochEnd = log.EpochEnd(removal.LeaderEpoch)
 	r.b.o.Clients.Judge(&r.consumers, &f) // Only a Fetch can be made to wait.
+}
+
+// hasTransactions returns clients.Fetch.HasTransactions. A marker leaves its coordinator's epoch in the state of its producer.
+func hasTransactions(log *partition.Partition, c clients.Client) bool {
+	return c.RestoresStore() && slices.ContainsFunc(log.DescribeProducers(), func(p producer.Info) bool { return p.CoordinatorEpoch >= 0 })
+}
+
+// noteWrite tells the tracker how far a client has written, because the owner of a changelog resumes there.
+func (b *Broker) noteWrite(r *replica, c clients.Client, end int64) {
+	cfg := r.log().Config()
+	if !cfg.CleanupCompact || c.Host == "" || b.o.Clients == nil || model.IsInternalTopic(r.tp.Topic) {
+		return
+	}
+	if nowMs := time.Now().UnixMilli(); r.consumers.FollowsWriter(c.ID, nowMs) {
+		id := model.PartitionID{Topic: r.stored.TopicID(), Partition: r.tp.Partition}
+		b.o.Clients.Wrote(&r.consumers, &clients.Fetch{Client: c, Partition: id, End: end, Image: b.newest.Load(), Config: cfg, NowMs: nowMs})
+	}
 }
 
 // firstRecordOffset returns where the markers and empty batches at the beginning of a read end. It usually reads one header.

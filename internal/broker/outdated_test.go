@@ -187,7 +187,8 @@ func TestTombstonesStayUntilTheProgressIsRecorded(t *testing.T) {
 func TestRevertedReplicaWithAllRecordsIsCompactedAtOnce(t *testing.T) {
 	run(t, func(t *testing.T) {
 		c := newCluster(t, 2)
-		c.createTopic("t", []int32{1, 2}, "cleanup.policy", "compact", "delete.retention.ms", "10000", "segment.ms", "60000")
+		c.createTopic("t", []int32{1, 2}, "cleanup.policy", "compact", "delete.retention.ms", "10000", "segment.ms", "60000",
+			"max.compaction.lag.ms", distantDeadline)
 		c.nodes[1].keyed("t", 0, "alice", []byte("secret"))
 		c.nodes[1].keyed("t", 0, "alice", nil)
 		c.nodes[1].keyed("t", 0, "next", []byte("v"))

@@ -27,7 +27,8 @@ func TestBytesThatTheCleanersWrite(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			run(t, func(t *testing.T) {
 				c, random := newCluster(t, 3, quiet...), rand.New(rand.NewPCG(1, 2))
-				c.createTopic("t", []int32{1, 2, 3}, "cleanup.policy", "compact", "internal.segment.bytes", "32768", "delete.retention.ms", "600000")
+				c.createTopic("t", []int32{1, 2, 3}, "cleanup.policy", "compact", "internal.segment.bytes", "32768", "delete.retention.ms", "600000",
+					"max.compaction.lag.ms", distantDeadline)
 				write := func(records int, key func(i int) int) {
 					for i := 0; i < records; {
 						b := record.NewBuilder(record.Options{})

@@ -18,7 +18,7 @@ const readersTime = 30 * time.Minute
 
 // createTable makes the topic t, and compacts it. A few more records do not raise its dirty ratio enough for another pass.
 func (c *cluster) createTable(replicas ...int32) {
-	c.createTopic("t", replicas, "cleanup.policy", "compact", "internal.segment.bytes", "8000",
+	c.createTopic("t", replicas, "cleanup.policy", "compact", "internal.segment.bytes", "8000", "max.compaction.lag.ms", distantDeadline,
 		"delete.retention.ms", fmt.Sprint(readersTime.Milliseconds()))
 	for i := range 20 {
 		c.tableLeader().keyed("t", 0, strconv.Itoa(i), make([]byte, 1000))
@@ -245,6 +245,8 @@ func TestPassForTheOthersMakesNoFurtherPassDue(t *testing.T) {
 			for id := int32(1); id <= 3; id++ {
 				require.Equal(t, ahead, c.nodes[id].cleanUpTo("t"), "broker %d, max.compaction.lag.ms=%s", id, maxLag)
 			}
+			c.configure("t", "max.compaction.lag.ms", "600000") // Without a deadline, the tombstones stay for readers.
+			time.Sleep(5 * time.Second)
 			c.requireHeld(0, 1, 2, 3)
 		})
 	}

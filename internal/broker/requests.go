@@ -51,6 +51,8 @@ type ProduceRequest struct {
 	CheckSchemas SchemaCheck
 	// Turn, if set, is taken to decompress or compress batches.
 	Turn *compute.Turn
+	// Client is the sender without its port. It is zero for the broker's own writes.
+	Client clients.Client
 }
 
 // SchemaCheck returns an error unless the records of a batch have the schemas that their topic asks for. It may block, since no lock

@@ -80,10 +80,10 @@ func showCompaction(r *command.Remote, partitions []compaction.Partition, missin
 	if err := output.Say(r.Out, ""); err != nil {
 		return err
 	}
-	head := []string{"PARTITION", "LEADER", "TOMBSTONES", "MARKERS", "WAITS FOR", "SINCE", "NEXT PASS"}
+	head := []string{"PARTITION", "LEADER", "TOMBSTONES", "MARKERS", "WAITS FOR", "SINCE", "NEXT PASS", "OLDEST TOMBSTONE STAYS"}
 	if wide {
 		head = []string{"PARTITION", "LEADER", "CLEAN UP TO", "CLEANABLE UP TO", "BECAUSE OF", "TOMBSTONES",
-			"MARKERS", "REMOVABLE BELOW", "WAITS FOR", "SINCE", "SAFE FROM", "LAST PASS", "NEXT PASS"}
+			"MARKERS", "REMOVABLE BELOW", "WAITS FOR", "SINCE", "SAFE FROM", "LAST PASS", "NEXT PASS", "OLDEST TOMBSTONE STAYS"}
 	}
 	tab := output.NewTable(r.Out, head...)
 	for _, p := range partitions {
@@ -99,12 +99,19 @@ func showCompaction(r *command.Remote, partitions []compaction.Partition, missin
 		whom, since := waitsFor(p)
 		if wide {
 			tab.Row(name, p.Leader, p.Replicas[0].CleanUpTo, p.CleanableUpTo, p.Reason, formatCount(p.Tombstones), formatCount(p.Markers),
-				min(p.TombstonesBelow, p.MarkersBelow), whom, since, formatCount(p.SafeFrom), last, next)
+				min(p.TombstonesBelow, p.MarkersBelow), whom, since, formatCount(p.SafeFrom), last, next, formatStay(p))
 		} else {
-			tab.Row(name, p.Leader, formatCount(p.Tombstones), formatCount(p.Markers), whom, since, next)
+			tab.Row(name, p.Leader, formatCount(p.Tombstones), formatCount(p.Markers), whom, since, next, formatStay(p))
 		}
 	}
 	return tab.Flush()
+}
+
+func formatStay(p compaction.Partition) string {
+	if p.StaysUntil.IsZero() {
+		return p.Stays
+	}
+	return p.Stays + " until " + p.StaysUntil.String()
 }
 
 // waitsFor names the brokers and whatever else delays a removal, and returns when the first of them began to.

@@ -60,7 +60,7 @@ func otherDelays(p compaction.Partition) (delays []string) {
 	}
 	if p.Obstacle != "" {
 		delays = append(delays, "waits for an answer: "+p.Obstacle)
-	} else if !p.HeldForGroupsSince.IsZero() {
+	} else if p.WaitsForGroup() {
 		delays = append(delays, "waits for groups that have not read them.")
 	}
 	if p.Error != "" {

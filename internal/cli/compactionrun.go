@@ -16,7 +16,9 @@ func compactionRun(o command.Options) *cobra.Command {
 	c := &cobra.Command{
 		Use: "run TOPIC", Short: "Compact a topic now, on every replica and in the tier", Args: command.Args(1, 1, "a topic"),
 		Long: "Compact the records that a topic has now, whatever its dirty ratio is. min.compaction.lag.ms and open transactions\n" +
-			"still delay that, and tombstones stay for as long as usual. It needs ALTER on the topic.\n\n" +
+			"still delay that. It needs ALTER on the topic.\n\n" +
+			"Its tombstones then no longer stay for consumers that are away. They go once delete.retention.ms has passed, unless\n" +
+			"a replica or a group still needs them. With --keep-tombstones, only the overwritten and deleted values go.\n\n" +
 			"A broker that restarts forgets the request. --wait repeats it, and has no time limit unless --timeout is given.\n" +
 			"The exit code is 4 if the wait ends before every replica is compacted.",
 		Example: "  kbroker compaction run customers --wait",
@@ -24,11 +26,12 @@ func compactionRun(o command.Options) *cobra.Command {
 	r := o.Remote(c)
 	r.Complete(c, 1, command.TopicNames)
 	wait := c.Flags().Bool("wait", false, "show the progress, and return when every replica is compacted")
-	c.RunE = func(c *cobra.Command, args []string) error { return runCompaction(c.Context(), r, args[0], *wait) }
+	keep := c.Flags().Bool("keep-tombstones", false, "leave the tombstones for consumers that are away")
+	c.RunE = func(c *cobra.Command, args []string) error { return runCompaction(c.Context(), r, args[0], *wait, *keep) }
 	return c
 }
 
-func runCompaction(ctx context.Context, r *command.Remote, topic string, wait bool) error {
+func runCompaction(ctx context.Context, r *command.Remote, topic string, wait, keepTombstones bool) error {
 	cl, err := r.Connect(ctx)
 	if err != nil {
 		return err
@@ -41,6 +44,7 @@ func runCompaction(ctx context.Context, r *command.Remote, topic string, wait bo
 	a := r.AdminClient(cl)
 	run, _, err := compaction.Plan(first, a, topic)
 	if err == nil {
+		run.KeepTombstones = keepTombstones
 		err = compaction.Compact(first, a, run)
 	}
 	if err != nil {

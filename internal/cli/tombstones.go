@@ -60,14 +60,10 @@ func formatUnread(r compaction.Reader) string {
 		return fmt.Sprintf("possibly missed at %s, from offset %d on", r.Missed, r.MissedFrom)
 	case r.State == compaction.ReaderReset:
 		return fmt.Sprintf("reset at %s", r.Reset)
-	case r.State == compaction.ReaderHeld:
+	case r.Deadline.IsZero():
 		return fmt.Sprintf("held beyond %s", r.Due)
-	case r.Overdue:
-		return "at risk once every replica has compacted"
-	case r.Held:
-		return fmt.Sprintf("held until %s", r.Deadline)
 	}
-	return fmt.Sprintf("at risk from %s", r.Deadline)
+	return fmt.Sprintf("held until %s", r.Deadline)
 }
 
 func compactionAcknowledge(o command.Options) *cobra.Command {

@@ -69,7 +69,7 @@ func (v *view) alterConfig(kind kmsg.ConfigResourceType, name string, ops []conf
 	if err := cmp.Or(v.checkConfigPolicy(res, current, next), protection.CheckConfigs(v.img, v.cfg, res, next, maySee)); err != nil {
 		return nil, err
 	}
-	records := append(v.changeOverrides(res, current, next), v.endHolds(res, current, next)...)
+	records := v.changeOverrides(res, current, next)
 	if current[minISRKey] == next[minISRKey] && current[uncleanKey] == next[uncleanKey] {
 		return records, nil
 	}

@@ -101,7 +101,8 @@ func (v *view) checkErasable(t *metadata.Topic) error {
 			"the log, by retention or 'kbroker topic delete-records'", metadata.ErasureForbiddenKey)
 	case configs.CleanupCompact:
 		return refuse(kerr.PolicyViolation, "the topic is compacted, so erasing a record could bring back an older value of its key; "+
-			"'kbroker compaction run %s --wait' removes the values that are overwritten, and 'kbroker key erase' deletes a key with its newest one", t.Name)
+			"'kbroker compaction run %s --wait --keep-tombstones' removes the values that are overwritten, "+
+			"and 'kbroker key erase' deletes a key with its newest one", t.Name)
 	case !v.cfg.Log.RecordErasure:
 		return refuse(kerr.PolicyViolation, "erasing records is turned off in this cluster; turn it on with "+
 			"'kbroker config alter broker default --set record.erasure.enable=true'")

@@ -106,7 +106,6 @@ func (c *mirrorChange) copyConfigs(t *metadata.Topic, copied map[string]string) 
 		return nil
 	}
 	c.add(configChanges(res, current, next)...)
-	c.add(c.v.endHolds(res, current, next)...)
 	return nil
 }
 

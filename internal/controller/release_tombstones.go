@@ -50,7 +50,7 @@ func (v *view) nextRemoval(id model.PartitionID, broker int32, p *private.Tombst
 		return next, kerr.UnknownTopicID
 	case t.Partition(id.Partition).Leader != broker:
 		return next, kerr.NotLeaderForPartition
-	case p.Below < 0 || len(p.Upcoming) > metadata.MaxUpcoming:
+	case min(p.Below, p.RemoveBelow, p.ErasedBelow) < 0 || len(p.Upcoming) > metadata.MaxUpcoming:
 		return next, kerr.InvalidRequest
 	}
 	if current := v.img.Removal(id); current != nil {
@@ -66,5 +66,8 @@ func (v *view) nextRemoval(id model.PartitionID, broker int32, p *private.Tombst
 		next.ReleasedMs, next.ExposedMs = p.ReleasedMs, p.ExposedMs
 	}
 	next.Below, next.LeaderEpoch, next.Upcoming = p.Below, p.LeaderEpoch, slices.Clone(p.Upcoming)
+	if v.img.KeepsRemovalRequests() {
+		next.RemoveBelow, next.ErasedBelow = p.RemoveBelow, p.ErasedBelow
+	}
 	return next, err
 }

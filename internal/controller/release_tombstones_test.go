@@ -1,7 +1,6 @@
 package controller
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -34,26 +33,4 @@ func TestReleaseNeedsTheLevelTheLeaderAndThePresentConfig(t *testing.T) {
 	require.Empty(t, w.setTierConfigs("a", metadata.HeldGroupsKey, "*"))
 	require.ErrorIs(t, release(1, 0, 6), kerr.InvalidUpdateVersion)
 	require.EqualValues(t, 5, w.v.img.Removal(model.PartitionID{Topic: id}).Below)
-}
-
-// G14
-func TestDroppedHoldsAreRecordedFromTheirLevelOn(t *testing.T) {
-	w := newWorld(t, 2)
-	w.create("a", []int32{1, 2})
-	endedAfter := func(groups string) (patterns []string) {
-		require.Empty(t, w.setTierConfigs("a", metadata.HeldGroupsKey, groups))
-		snapshot, _, err := metadata.Empty().Apply(slices.Collect(w.v.img.Records()))
-		require.NoError(t, err)
-		for _, h := range snapshot.EndedHolds(snapshot.Topic("a").ID) {
-			patterns = append(patterns, h.Pattern)
-		}
-		return patterns
-	}
-	w.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelEndedHolds - 1})
-	require.Empty(t, endedAfter("old,x,y*"))
-	require.Empty(t, endedAfter("x,y*"))
-	w.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelEndedHolds})
-	require.Equal(t, []string{"x"}, endedAfter("y*"))
-	require.Equal(t, []string{"x"}, endedAfter("y*,x"))
-	require.Equal(t, []string{"y*", "x"}, endedAfter(""))
 }

@@ -42,8 +42,6 @@ const (
 	LevelDeletedTopics int16 = 5
 	// LevelFollowerSessions lets a follower name its incarnation once in a fetch session, and wait for the high watermark.
 	LevelFollowerSessions int16 = 5
-	// LevelEndedHolds adds the record of the groups that a change of configs has taken out of a topic's holds.
-	LevelEndedHolds int16 = 5
 	// LevelReaderStops adds to the note about a client where its last read has ended.
 	LevelReaderStops int16 = 5
 	// LevelMirrors adds the records and messages of mirrors, and the tag of a copied offset.
@@ -84,8 +82,10 @@ const (
 	LevelDescribeNode int16 = 7
 	// LevelDemotion adds the record and the request that demote a broker.
 	LevelDemotion int16 = 7
+	// LevelRemovalRequests adds to a permit the offsets below which clients have asked for the removal of tombstones.
+	LevelRemovalRequests int16 = 9
 	// LatestLevel is the highest level that this binary supports.
-	LatestLevel int16 = 8
+	LatestLevel int16 = 9
 )
 
 // RequireLevel returns nil when the cluster has finalized at least that level of FeatureKbrokerVersion. Otherwise the error

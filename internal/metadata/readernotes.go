@@ -58,12 +58,14 @@ func newRemovalRecord(k recordKind) Record {
 		return &RemovalRecord{}
 	case kindLaterRemoval:
 		return &RemovalRecord{Removal: Removal{PreviousMs: -1}}
+	case kindRequestedRemoval:
+		return &RemovalRecord{Removal: Removal{RemoveBelow: -1}}
 	case kindReaderNote:
 		return &ReaderNoteRecord{}
 	case kindReaderNoteWithStop:
 		return &ReaderNoteRecord{reading.Note{Stop: reading.Stop{AtMs: -1}}}
 	case kindEndedHolds:
-		return &EndedHoldsRecord{}
+		return &endedHoldsRecord{}
 	default:
 		return nil
 	}

@@ -195,7 +195,7 @@ func newRecord(k recordKind) Record {
 		return &RemoveTopicRecord{}
 	case kindDeletedTopic:
 		return &DeletedTopicRecord{}
-	case kindRemoval, kindLaterRemoval, kindReaderNote, kindReaderNoteWithStop, kindEndedHolds:
+	case kindRemoval, kindLaterRemoval, kindRequestedRemoval, kindReaderNote, kindReaderNoteWithStop, kindEndedHolds:
 		return newRemovalRecord(k)
 	case kindUntracked:
 		return &UntrackedRecord{}

@@ -14,6 +14,8 @@ const (
 	kindUntracked recordKind = 36
 	// kindLaterRemoval is kindRemoval with Removal.PreviousMs.
 	kindLaterRemoval recordKind = 56
+	// kindRequestedRemoval is kindLaterRemoval with Removal.RemoveBelow and Removal.ErasedBelow.
+	kindRequestedRemoval recordKind = 130
 )
 
 // The configs that make the removal of tombstones wait for groups. Topics and brokers use the same names.
@@ -39,14 +41,18 @@ type Removal struct {
 	PreviousMs int64
 	// ExposedMs is a Unix time. A group that began to read later cannot have seen a value that those tombstones delete.
 	ExposedMs int64
-	// Upcoming lists the tombstones from Below on that have a delete horizon, by ascending offset.
+	// Upcoming covers the tombstones from Below on that have a delete horizon, by ascending offset. Its first run has the oldest of
+	// them, and its last one the horizon of the newest.
 	Upcoming []model.TombstoneRun
+	// RemoveBelow and ErasedBelow are the offsets of coord.Requests. They need LevelRemovalRequests.
+	RemoveBelow, ErasedBelow int64
 }
 
 // Equal reports whether two values are the same.
 func (r *Removal) Equal(o *Removal) bool {
 	return r.Below == o.Below && r.LeaderEpoch == o.LeaderEpoch && r.ReleasedMs == o.ReleasedMs &&
-		r.PreviousMs == o.PreviousMs && r.ExposedMs == o.ExposedMs && slices.Equal(r.Upcoming, o.Upcoming)
+		r.PreviousMs == o.PreviousMs && r.ExposedMs == o.ExposedMs && slices.Equal(r.Upcoming, o.Upcoming) &&
+		r.RemoveBelow == o.RemoveBelow && r.ErasedBelow == o.ErasedBelow
 }
 
 // CompactedBelow returns the offset after the last tombstone that the leader is known to have compacted.
@@ -64,7 +70,10 @@ type RemovalRecord struct {
 }
 
 func (r *RemovalRecord) kind() recordKind {
-	if r.PreviousMs != 0 {
+	switch {
+	case r.RemoveBelow != 0 || r.ErasedBelow != 0:
+		return kindRequestedRemoval
+	case r.PreviousMs != 0:
 		return kindLaterRemoval
 	}
 	return kindRemoval
@@ -82,10 +91,16 @@ func (r *RemovalRecord) code(c *coder) {
 		c.i64(&run.End)
 		c.i64(&run.DueMs)
 	})
-	if r.PreviousMs != 0 {
-		if c.i64(&r.PreviousMs); r.PreviousMs == 0 {
-			c.fail("the previous release has no time")
-		}
+	kind := r.kind()
+	if kind != kindRemoval {
+		c.i64(&r.PreviousMs)
+	}
+	if kind == kindRequestedRemoval {
+		c.i64(&r.RemoveBelow)
+		c.i64(&r.ErasedBelow)
+	}
+	if r.kind() != kind {
+		c.fail("the removal lacks the fields of its kind")
 	}
 }
 
@@ -101,7 +116,6 @@ func (r *UntrackedRecord) code(c *coder) { c.uuid(&r.TopicID) }
 type TopicRemovals struct {
 	partitions []*Removal
 	untracked  bool
-	endedHolds []EndedHold
 	// owner is the batch that may change partitions in place.
 	owner *editToken
 }
@@ -116,6 +130,11 @@ func (t TopicRemovals) Of(partition int32) *Removal {
 
 // TracksRemovals reports whether tombstones are removed only below the Removal of their partition.
 func (img *Image) TracksRemovals() bool { return img.Feature(FeatureKbrokerVersion) >= LevelGroupHolds }
+
+// KeepsRemovalRequests reports whether the cluster has reached LevelRemovalRequests.
+func (img *Image) KeepsRemovalRequests() bool {
+	return img.Feature(FeatureKbrokerVersion) >= LevelRemovalRequests
+}
 
 // HasRemovals reports whether any partition may have a Removal.
 func (img *Image) HasRemovals() bool { return mapLen(img.removals) > 0 }
@@ -220,9 +239,6 @@ func (b *Builder) dropRemovals(topic model.UUID) {
 func (img *Image) yieldRemovals(yield func(Record) bool) bool {
 	for topic, t := range mapFrom(img.removals, nil) {
 		if t.untracked && !yield(&UntrackedRecord{TopicID: topic}) {
-			return false
-		}
-		if len(t.endedHolds) > 0 && !yield(&EndedHoldsRecord{TopicID: topic, Holds: t.endedHolds}) {
 			return false
 		}
 		for i, r := range t.partitions {

@@ -30,6 +30,10 @@ type ErasureNote struct {
 type CompactTarget struct {
 	Partition int32
 	UpTo      int64
+	// ForErasure is set if only the values have to go. Otherwise the tombstones below UpTo go too, as soon as that is safe. ErasedBelow is
+	// then the offset after the last tombstone of an erased key, or 0. Both travel in tag 0.
+	ForErasure  bool
+	ErasedBelow int64
 }
 
 // CompactResponse has the replicas in the order of the request, unless it has an error.
@@ -44,6 +48,9 @@ type CompactProgress struct {
 	CleanUpTo     int64
 	WaitsFor      string
 	NeedsOperator bool
+	// RemovedByMs is the Unix time by which the tombstones below ErasedBelow are removed. It is 0 unless the replica leads, and the
+	// metadata have that offset. It travels in tag 0.
+	RemovedByMs int64
 }
 
 func (m *CompactRequest) layout(c *flex.Codec) {
@@ -51,7 +58,10 @@ func (m *CompactRequest) layout(c *flex.Codec) {
 	boundedArray(c, &m.Partitions, MaxCompactPartitions, func(c *flex.Codec, t *CompactTarget) {
 		c.Int32(&t.Partition)
 		c.Int64(&t.UpTo)
-		c.End()
+		c.End(flex.Tag{Present: t.ForErasure, Layout: func(c *flex.Codec) {
+			t.ForErasure = true
+			c.Int64(&t.ErasedBelow)
+		}})
 	})
 	c.End(flex.Tag{Present: m.Erasure != nil, Layout: func(c *flex.Codec) {
 		if m.Erasure == nil {
@@ -69,7 +79,7 @@ func (m *CompactResponse) layout(c *flex.Codec) {
 		c.Int64(&p.CleanUpTo)
 		c.String(&p.WaitsFor)
 		c.Bool(&p.NeedsOperator)
-		c.End()
+		c.End(flex.Tag{Present: p.RemovedByMs != 0, Layout: func(c *flex.Codec) { c.Int64(&p.RemovedByMs) }})
 	})
 	c.End()
 }

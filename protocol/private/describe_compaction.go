@@ -46,7 +46,32 @@ type CompactionState struct {
 	Waits []ReplicaWait
 	// ReadersWaits ascend by offset, and travel in tag 2.
 	ReadersWaits []ReadersWait
+	// Stay is nil if the compacted part is not known to have a tombstone, and in the coordinators' topics. It travels in tag 3.
+	Stay *TombstoneStay
 }
+
+// TombstoneStay says why the tombstones of a partition are still there.
+type TombstoneStay struct {
+	// Why is the reason of the oldest one. UntilMs is when that ends, in Unix milliseconds, or -1 if only an event ends it.
+	Why     StayReason
+	UntilMs int64
+	// Those from the offset KeptFrom on stay for readers, for up to KeepMs after their delete horizons.
+	KeptFrom, KeepMs int64
+}
+
+// StayReason completes the sentence "The tombstone stays ...".
+type StayReason string
+
+// The reasons.
+const (
+	StaysForReplica     StayReason = "for a replica"
+	StaysAsLastRecord   StayReason = "as the last record"
+	StaysForReaders     StayReason = "for readers"
+	StaysForGroup       StayReason = "for a group"
+	StaysForAnswer      StayReason = "for an answer"
+	StaysUntilNextPass  StayReason = "until the next pass"
+	StaysUntilClockIsOK StayReason = "for a trusted clock"
+)
 
 // ReadersWait says that the tombstones in the offsets [From, To) stay until a time, in Unix milliseconds, which is delete.retention.ms
 // after the last replica has compacted past them.
@@ -156,7 +181,16 @@ func compactionStateLayout(c *flex.Codec, s *CompactionState) {
 		c.Int64(&s.Release.HeldSince)
 		c.String(&s.Release.Obstacle)
 	}}, flex.Tag{Present: len(s.Waits) > 0, Layout: func(c *flex.Codec) { array(c, &s.Waits, smallestWait, replicaWaitLayout) }},
-		flex.Tag{Present: len(s.ReadersWaits) > 0, Layout: func(c *flex.Codec) { array(c, &s.ReadersWaits, readersWaitLen, readersWaitLayout) }})
+		flex.Tag{Present: len(s.ReadersWaits) > 0, Layout: func(c *flex.Codec) { array(c, &s.ReadersWaits, readersWaitLen, readersWaitLayout) }},
+		flex.Tag{Present: s.Stay != nil, Layout: func(c *flex.Codec) {
+			if s.Stay == nil {
+				s.Stay = &TombstoneStay{}
+			}
+			c.String((*string)(&s.Stay.Why))
+			c.Int64(&s.Stay.UntilMs)
+			c.Int64(&s.Stay.KeptFrom)
+			c.Int64(&s.Stay.KeepMs)
+		}})
 }
 
 func readersWaitLayout(c *flex.Codec, w *ReadersWait) {

@@ -38,8 +38,8 @@ type Reader struct {
 	Offset int64
 	// Held is set if the topic's compaction.coordination.groups names the group.
 	Held bool
-	// DueMs is the earliest delete horizon of the tombstones that the group has yet to read. DeadlineMs is when it will
-	// miss the first of them.
+	// DueMs is the earliest delete horizon of the tombstones that the group has yet to read. DeadlineMs is when
+	// compaction.coordination.group.timeout.ms ends its hold on the first of them.
 	DueMs, DeadlineMs int64
 	// MissedMs is when the group last missed tombstones. MissedFrom is where it stood the first time.
 	MissedMs, MissedFrom int64

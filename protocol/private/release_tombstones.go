@@ -27,6 +27,8 @@ type TombstoneRelease struct {
 	// to read after ExposedMs are not affected by it.
 	Below, ReleasedMs, ExposedMs int64
 	Upcoming                     []model.TombstoneRun
+	// RemoveBelow and ErasedBelow are the offsets below which clients have asked for a removal. They travel in tag 0.
+	RemoveBelow, ErasedBelow int64
 }
 
 // ReleaseTombstonesResponse has one error code for each partition of the request, unless ErrorCode is set.
@@ -68,7 +70,10 @@ func (m *ReleaseTombstonesRequest) layout(c *flex.Codec) {
 			c.Int64(&run.End)
 			c.Int64(&run.DueMs)
 		})
-		c.End()
+		c.End(flex.Tag{Present: p.RemoveBelow != 0 || p.ErasedBelow != 0, Layout: func(c *flex.Codec) {
+			c.Int64(&p.RemoveBelow)
+			c.Int64(&p.ErasedBelow)
+		}})
 	})
 	c.End()
 }

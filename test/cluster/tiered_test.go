@@ -28,7 +28,7 @@ func TestRestoreOfACompactedTopic(t *testing.T) {
 		a := harness.NewClusterOnBucket(t, harness.NewBucket(), 1, "log.cleaner.backoff.ms=1000")
 		defer a.Close()
 		a.CreateTiered("state", 1, harness.UploadSoon, "cleanup.policy=compact", "delete.retention.ms=2000", "min.cleanable.dirty.ratio=0",
-			"segment.ms=2000", "compaction.coordination.groups=cache")
+			"segment.ms=2000", "compaction.coordination.groups=cache", "max.compaction.lag.ms="+harness.DistantDeadline)
 		a.CommitOffset("cache", "state", 4)
 		a.AppendRecords("state", "gone=1", "held=1", "kept=1", "gone", "held", "kept=2")
 		awaitTombstones := func(c *harness.Cluster, cleanUpTo, want int64) {

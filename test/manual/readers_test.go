@@ -16,8 +16,6 @@ func TestReadersPage(t *testing.T) {
 	const (
 		consume  = "kbroker consume customers --group search --from-beginning --count "
 		describe = "kbroker compaction describe customers"
-		alter    = "kbroker config alter topic customers "
-		dropHold = alter + "--delete compaction.coordination.groups --set delete.retention.ms="
 	)
 	page, m := Open(t, "operate/readers.md"), NewSite(t).localhost()
 	m.Run("kbroker &")
@@ -39,28 +37,17 @@ func TestReadersPage(t *testing.T) {
 	m.Await(describe, "held beyond")
 	page.Run("Keep tombstones for a group", m)
 
-	m.Run(dropHold + "86400000")
-	m.AwaitFinding("kbroker health", "hold-ending")
-	assertShown(t, page.Listing("When a tool has dropped a hold"), m.Run("kbroker health"))
-	page.Run("When a tool has dropped a hold", m)
-	m.Await(describe, "held beyond")
-
-	m.Run(dropHold + "100")
+	m.Run("kbroker config alter topic customers --delete compaction.coordination.groups")
 	m.Await(describe, "missed at")
 	m.Run(consume + "1")
 	readAs("indexer-1", 2)
-	readAs("rdkafka", 1)
 	m.AwaitFinding("kbroker health", "tombstones-missed", `group "search"`, `client "indexer-1"`)
-	m.Await(describe, "rdkafka")
 	assertShown(t, page.Listing("When a reader misses tombstones"), m.Run("kbroker health"))
 	assertShown(t, page.Listing("Readers that keep their own offsets"), m.Run(describe))
-	assertShown(t, page.Listing("When someone browses a topic"), m.Run(describe))
 	page.Run("When a reader misses tombstones", m)
 	require.Contains(t, m.Run(consume+"2"), "Lima")
 	page.Run("End a report", m)
 	health := healthreport.Parse(m.Run("kbroker health --json"))
-	require.NoError(t, health.CheckWithout("tombstones-missed", "tombstone-reports-dropped", "hold-ending", "tombstones-wait-for-replica"))
-	page.Run("Kafka Streams after a crash", m)
-	page.Run("Make Kafka Streams rebuild its state", m)
+	require.NoError(t, health.CheckWithout("tombstones-missed", "tombstone-reports-dropped", "tombstones-wait-for-replica"))
 	OpenPart(t, "operate/apply.md").Run("Web UIs", m)
 }

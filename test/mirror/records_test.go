@@ -29,7 +29,7 @@ const (
 // eager returns the configs that make Kafka compact all the time, and remove a tombstone within half a second. Kafka 2 compares the
 // dates of its cleaned segments for that. A small log has only one, so it would keep tombstones for ever with any retention but 0.
 func (c *trial) eager() string {
-	const configs = "segment.ms=200 min.cleanable.dirty.ratio=0.0 delete.retention.ms="
+	const configs = "segment.ms=200 min.cleanable.dirty.ratio=0.0 max.compaction.lag.ms=31536000000 delete.retention.ms="
 	if strings.HasPrefix(c.source.version, "2.") {
 		return configs + "0"
 	}

@@ -113,7 +113,7 @@ var basicEvents = []event{
 		explains: allNodesDown.and(explanation{findings: []string{"quorum-not-redundant", "controller-not-in-quorum"}})},
 	{name: "pause", do: (*day).pause, explains: allNodesDown},
 	{name: "aged", do: (*day).growOld, ownCluster: &layout{nodes: 3}},
-	{name: "edit-and-browse", do: (*day).editAndBrowse, ownCluster: &layout{nodes: 1}, explains: explanation{findings: []string{holdEnding}}},
+	{name: "edit-and-browse", do: (*day).editAndBrowse, ownCluster: &layout{nodes: 1}},
 	// The workloads compare the brokers' times with the test's own, whose clock does not jump.
 	{name: "sleep-alone", do: (*day).sleep, ownCluster: &layout{nodes: 1}},
 	{name: "sleep-together", do: (*day).sleep, ownCluster: &layout{nodes: 3}},

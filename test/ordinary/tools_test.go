@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -14,13 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/internal/admin/compaction"
-	"github.com/kbroker/kbroker/internal/admin/health"
 	"github.com/kbroker/kbroker/test/compat/kafka"
 	"github.com/kbroker/kbroker/test/internal/rig"
 )
 
 const (
-	holdEnding   = "hold-ending"
 	managedTopic = "managed"
 	absentGroup  = "search"
 	// tombstoneOffset follows that many values in managedTopic.
@@ -44,8 +41,9 @@ func (d *day) editAndBrowse(*kafka.Node) {
 		return len(u.Readers) == 1 && u.Readers[0].Due.Before(time.Now())
 	})
 	d.dropHoldByAccident()
-	const shortGrace = "delete.retention.ms=1000"
-	d.Alter(managedTopic, shortGrace, shortGrace)
+	for _, config := range []string{"delete.retention.ms=1000", "max.compaction.lag.ms=500"} {
+		d.Alter(managedTopic, config, config)
+	}
 	d.Await("the removal of the tombstone", func(context.Context) error {
 		if d.hasTombstone() {
 			return errors.New("it is still there")
@@ -66,16 +64,9 @@ func (d *day) dropHoldByAccident() {
 		}
 		return answers[0].Err
 	})
-	d.requireWithin(task{"the warning about the hold", usualRounds, func(ctx context.Context) error {
-		found, err := d.health(ctx)
-		if slices.ContainsFunc(found, func(f health.Finding) bool { return f.Code == holdEnding }) {
-			return nil
-		}
-		return errors.Join(errors.New("health has none"), err)
-	}})
 	d.awaitControlRounds(3)
 	if !d.hasTombstone() {
-		d.Must(rig.Wrongf("the tombstone was removed without a grace period"))
+		d.Must(rig.Wrongf("the tombstone was removed with the hold"))
 	}
 }
 

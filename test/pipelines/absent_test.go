@@ -151,6 +151,7 @@ func (a *absence) shortenTimers(topics ...string) {
 	changes := []kadm.AlterConfig{
 		{Name: "delete.retention.ms", Value: new(fmt.Sprint(shortRetention.Milliseconds()))},
 		{Name: "segment.ms", Value: new("1000")},
+		{Name: "max.compaction.lag.ms", Value: new("31536000000")}, // Without a deadline, kbroker keeps the tombstones for readers too.
 		{Name: "min.cleanable.dirty.ratio", Value: new("0.0001")},
 	}
 	responses, err := a.Admin().AlterTopicConfigs(a.T.Context(), changes, topics...)

@@ -23,8 +23,7 @@ const (
 	longPause = 3 * shortSegments
 )
 
-// Both brokers get the same writes, pauses and configs. Their readers must end the same, except in the one case that the page of
-// differences names.
+// Both brokers get the same writes, pauses and configs. Their readers must end the same.
 func TestReadersOfQuietTopics(t *testing.T) {
 	requireEnabled(t)
 	jars, err := kafka.InstallStreams(t.Context(), kafka.DefaultVersion)
@@ -44,7 +43,7 @@ func TestReadersOfQuietTopics(t *testing.T) {
 		t.Parallel()
 		s := startKBroker(t, 1, settings...)
 		s.pauseSink()
-		assert.Equal(t, map[string]int{"quiet": 0, "compacted": 5, "covered": 0}, s.crashStreams(t, tables))
+		assert.Equal(t, map[string]int{"quiet": 0, "compacted": 0, "covered": 0}, s.crashStreams(t, tables))
 	})
 }
 
@@ -94,7 +93,7 @@ func (s *site) runSink(topics int) (events []string) {
 // of those keys are back.
 //
 // The tombstones of "quiet" stay in the active segment. The other two topics get a later record, so both brokers compact past theirs.
-// In "covered", delete.retention.ms is longer than the time since the application's last clean stop, as the manual advises.
+// In "covered", delete.retention.ms is longer than the time since the application's last clean stop.
 func (s *site) crashStreams(t *testing.T, tables javaProgram) (back map[string]int) {
 	topics, segments := []string{"quiet", "compacted", "covered"}, fmt.Sprint("segment.ms=", shortSegments.Milliseconds())
 	s.create("quiet", 1, segments)

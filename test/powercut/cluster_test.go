@@ -34,6 +34,7 @@ var nodeSettings = map[string]string{
 	"broker.heartbeat.interval.ms": "300", "replica.fetch.backoff.ms": "100", "log.dir.reserve.bytes": "4194304",
 	"log.initial.task.delay.ms": "0", "log.retention.check.interval.ms": "500", "log.segment.delete.delay.ms": "500",
 	"log.cleaner.backoff.ms": "200", "log.cleaner.delete.retention.ms": "1000", "log.cleaner.min.cleanable.ratio": "0.01",
+	"log.cleaner.max.compaction.lag.ms": "31536000000", // Without a deadline, tombstones would outlast most runs.
 }
 
 // cluster is a set of nodes that share one power supply.

@@ -15,6 +15,7 @@
 //
 // A driver filters nothing and does not know where the topic ends. All judging is in judge_test.go.
 //
+// away_test.go has readers with state, Kafka Streams among them, return after a long absence, on kbroker and on Apache Kafka.
 // tables_test.go has three of the libraries write tables, to judge what kbroker's commands do to them. examples_test.go runs
 // the programs and commands of docs/start/tables.md.
 package readers

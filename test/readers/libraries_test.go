@@ -44,11 +44,15 @@ func installJava(ctx context.Context, _, dir string) ([]string, error) {
 }
 
 func compileJava(ctx context.Context, source, dir string) ([]string, error) {
-	class := strings.TrimSuffix(filepath.Base(source), ".java")
 	jars, err := kafka.Install(ctx, kafka.DefaultVersion)
 	if err != nil {
 		return nil, err
 	}
+	return compileJavaWith(ctx, source, dir, jars)
+}
+
+func compileJavaWith(ctx context.Context, source, dir, jars string) ([]string, error) {
+	class := strings.TrimSuffix(filepath.Base(source), ".java")
 	classpath := dir + string(os.PathListSeparator) + filepath.Join(jars, "*")
 	compile := kafka.Command(ctx, "javac", append(lint.JavacFlags(source), "-cp", classpath, "-d", dir, source)...)
 	return kafka.Java(ctx, classpath, class).Args, kafka.Run(compile, io.Discard)

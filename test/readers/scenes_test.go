@@ -73,10 +73,19 @@ func (s *suite) deleteDuringAbsence() deletedRow {
 		return row
 	}
 	time.Sleep(*retention)
-	for _, t := range s.named(tiered, rebuilt) {
-		s.awaitGone(t, "a tombstone that the absent replica lacks", row.matches)
-	}
+	s.awaitRemoval(s.named(tiered, rebuilt), "a tombstone that the absent replica lacks", row)
 	return row
+}
+
+// awaitRemoval gives topics a deadline until the tombstone of a row is gone. Without one, it would stay for readers that are away.
+func (s *suite) awaitRemoval(topics []*topic, what string, row deletedRow) {
+	for _, t := range topics {
+		t.home.configure([]*topic{t}, "max.compaction.lag.ms", time.Hour.Milliseconds())
+	}
+	for _, t := range topics {
+		t.home.awaitGone(t, what, row.matches)
+		t.home.configure([]*topic{t}, "max.compaction.lag.ms", math.MaxInt64)
+	}
 }
 
 // bringBack starts a node after a long absence, and checks that it has set its log of the rebuilt topic aside.
@@ -166,7 +175,7 @@ func (s *suite) mirrorMissesTombstones() {
 	defer s.keepWriting()()
 	for _, t := range s.named(mirrored) {
 		s.Run("mirror pause site")
-		t.home.awaitGone(t, "a tombstone that the copy lacks", s.deleteRows().matches)
+		s.awaitRemoval([]*topic{t}, "a tombstone that the copy lacks", s.deleteRows())
 		reads := s.beginAll([]*topic{t}, plan{committed: true, slow: true})
 		time.Sleep(slowTime() / 4)
 		s.Run("mirror resume site")

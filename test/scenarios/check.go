@@ -56,7 +56,7 @@ func quoted(lines []string) string { return `"` + strings.Join(lines, `", "`) + 
 func (p *play) checkKept(ctx context.Context) error {
 	p.logf("superseded and aborted data is gone; what replica %d needs has to stay", away)
 	for _, s := range p.withYardstick() {
-		s.settled.Store(false)
+		s.settled.Store(s.noDeadline) // Its reader is back soon, however long a slow machine takes for the yardstick.
 	}
 	for _, do := range yardstick.while {
 		if err := do(ctx, p.measure); err != nil {
@@ -64,7 +64,7 @@ func (p *play) checkKept(ctx context.Context) error {
 		}
 	}
 	return p.eachStage(func(s *stage) error {
-		if s.waitsForNobody() {
+		if s.waitsForNobody() || s.noDeadline {
 			return nil
 		}
 		for _, node := range present {
@@ -189,6 +189,9 @@ func (s *stage) judgeClients(node int32, l led) []string {
 func (p *play) awaitRemoval(ctx context.Context) error {
 	p.logf("what was kept for replica %d has to go, without a further write", away)
 	return p.eachStage(func(s *stage) error {
+		if s.noDeadline {
+			return nil
+		}
 		if err := s.awaitGone(ctx, all, s.needed); err != nil {
 			s.fail("all replicas are back, and %v", err)
 		}

@@ -46,7 +46,7 @@ func demo(ctx context.Context, binary, logs string, out io.Writer) error {
 			"A build of kbroker that removes tombstones and markers by the clock, as Kafka does, takes its place.\n\n", minJava)
 		byTheClock, name = kafka.Options{Software: kafka.KBroker, Tags: "uncoordinated"}, "without coordination"
 	}
-	fmt.Fprintf(out, "Three brokers have compacted topics, with delete.retention.ms=%s instead of 24 hours.\n", compacted["delete.retention.ms"])
+	fmt.Fprintf(out, "Three brokers have compacted topics, whose delete.retention.ms is at most %v instead of 24 hours.\n", weekendDay)
 	before, err := narrate(ctx, name, byTheClock, filepath.Join(logs, "kafka"), out)
 	if err != nil {
 		return err
@@ -113,7 +113,7 @@ func (s *stage) tell(format string, args ...any) {
 }
 
 func compareRuns(out io.Writer, name string, before, after []*stage) error {
-	fmt.Fprint(out, "\nWhat a read_committed consumer gets from the replica that was away:\n\n")
+	fmt.Fprint(out, "\nWhat a read_committed consumer gets from the replica that was away, and what a cache has that was away itself:\n\n")
 	t := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
 	fmt.Fprintf(t, "\tcorrect\t%s\tkbroker\n", name)
 	for i, s := range before {
@@ -126,6 +126,8 @@ func compareRuns(out io.Writer, name string, before, after []*stage) error {
 func (s *stage) readAfterReturn() string {
 	r, text := s.seen[away], s.led[away].committed.String()
 	switch {
+	case s.cache != nil:
+		return s.cache.String()
 	case r.LastStable < r.HighWatermark:
 		return fmt.Sprintf("%s; stuck at offset %d", text, r.LastStable)
 	case slices.ContainsFunc(s.committed, func(first int64) bool { return slices.Contains(r.aborted, first) }):

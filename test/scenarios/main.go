@@ -50,7 +50,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	tiered := flags.Bool("tiered", false, "give the topics tiered storage; Apache Kafka refuses that for compacted ones")
 	mirror := flags.Bool("mirror", false, "let a mirror in another cluster be the absent replica")
 	flags.StringVar(&o.Binary, "kbroker", "", "absolute path of the kbroker to run; built from this tree unless set")
-	demonstrate := flags.Bool("demo", false, "narrate four scenarios on Apache Kafka and on kbroker, and compare them")
+	demonstrate := flags.Bool("demo", false, "narrate five scenarios on Apache Kafka and on kbroker, and compare them")
 	match := flags.String("run", "", "regular expression: only scenarios whose name matches")
 	if err := flags.Parse(args); err != nil {
 		return err

@@ -132,7 +132,7 @@ func (p *play) prepare(ctx context.Context) error {
 		return err
 	}
 	for _, s := range p.stages {
-		if err := p.create(ctx, s.name, s.replicas, compacted); err != nil {
+		if err := p.create(ctx, s.name, s.replicas, s.topicSettings()); err != nil {
 			return err
 		}
 	}
@@ -142,7 +142,7 @@ func (p *play) prepare(ctx context.Context) error {
 	if err := p.fillWithRetries(ctx, p.topics()); err != nil { // from now on there are internal topics
 		return err
 	}
-	for _, t := range p.topics() {
+	for _, t := range slices.DeleteFunc(p.topics(), func(t string) bool { return !strings.HasPrefix(t, "__") }) {
 		if err := p.configure(ctx, t, compacted); err != nil {
 			return err
 		}

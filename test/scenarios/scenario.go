@@ -22,6 +22,8 @@ type scenario struct {
 	read  reader
 	// replicas are those that the topic begins with, all three unless set.
 	replicas []int32
+	// noDeadline is set if the topic has no max.compaction.lag.ms, so that kbroker keeps its tombstones for readers.
+	noDeadline bool
 	// The steps run in this order: before, with all brokers up; leaving, which starts work that the kill interrupts; while, with
 	// one broker away; finally, once all scenarios have finished while; after, with all replicas in sync again.
 	before, leaving, while, finally, after []step
@@ -61,6 +63,7 @@ type stage struct {
 	seen      map[int32]*replica // what each replica serves after all are back
 	led       map[int32]led      // what clients find while each of them leads
 	cache     values             // what the scenario's consumer has stored, nil if it has none
+	cachedTo  int64              // the next offset of a consumer without a group
 	faults    []string           // the wrong data that replicas serve, described for a newcomer
 	failures  []string           // what else did not go as it should have
 }

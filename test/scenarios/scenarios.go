@@ -162,6 +162,20 @@ var scenarios = []scenario{
 		right:      values{"l": "new"},
 		fault:      "the consumer keeps the deleted key",
 	},
+	{
+		name:       "weekend",
+		title:      "cache after a weekend",
+		story:      "a key is deleted while a cache without a group is away, and only the timers of the topic differ from the defaults",
+		replicas:   present,
+		noDeadline: true,
+		before:     []step{write("k=old"), loadUpTo("k=old")},
+		while:      []step{write("k"), passWeekend},
+		after:      []step{write("l=new"), loadUpTo("l=new"), reassign(all...), inSync},
+		superseded: []string{"k=old"},
+		needed:     []string{"delete k"},
+		right:      values{"l": "new"},
+		fault:      "the cache keeps the deleted key",
+	},
 }
 
 const (

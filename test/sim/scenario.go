@@ -105,6 +105,7 @@ var commonSettings = []string{
 	"log.segment.delete.delay.ms=2000",
 	"log.cleaner.backoff.ms=100",
 	"log.cleaner.delete.retention.ms=300",
+	"log.cleaner.max.compaction.lag.ms=31536000000", // Without a deadline, tombstones would stay for readers and hide the faults of replicas.
 	"log.cleaner.min.cleanable.ratio=0.01",
 	"offsets.topic.num.partitions=1",
 	"offsets.topic.replication.factor=3",

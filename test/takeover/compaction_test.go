@@ -59,13 +59,14 @@ func (c *cluster) beginAbsence(topic string, replicas ...int32) *absence {
 	return a
 }
 
-// create makes the topic, which is compacted at once, and the producer without transactions.
+// create makes the topic, which is compacted at once and has a distant deadline for its tombstones,
+// and the producer without transactions.
 func (a *absence) create(partitions int32, replicas ...int32) {
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: a.topic, NumPartitions: -1, ReplicationFactor: -1}}
 	t := &req.Topics[0]
 	for name, value := range map[string]string{"cleanup.policy": "compact", "segment.ms": "500", "min.cleanable.dirty.ratio": "0.0001",
-		"delete.retention.ms": "500", "file.delete.delay.ms": "500"} {
+		"delete.retention.ms": "500", "file.delete.delay.ms": "500", "max.compaction.lag.ms": "31536000000"} {
 		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
 	}
 	for p := range partitions {

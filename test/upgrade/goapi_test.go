@@ -106,6 +106,9 @@ func isNoBreak(line string) bool {
 			return true
 		}
 	}
+	if strings.HasPrefix(line, "- ./cleaner/coord.Coarsen: removed") { // No example or page has shown it, and the changelog names it.
+		return true
+	}
 	return strings.HasPrefix(line, "- ./protocol/private.KeysEnd: value changed") // it rises with each new message by definition
 }
 

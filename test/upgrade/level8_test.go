@@ -52,6 +52,7 @@ func TestDatesOfIdleTopicsHoldUpNoErasure(t *testing.T) {
 		out, err := c.try(current, "key erase %s bob --yes --wait --timeout %v", topic, patience)
 		require.NoError(t, err, out)
 		c.write(topic, 0, "dave")
+		c.run("config alter topic %s --set max.compaction.lag.ms=31536000000", topic) // Otherwise the tombstone would stay for readers.
 	}
 	for _, binary := range []string{eighth.binary, current} {
 		c.awaitRecords("disk", "alice=", "carol=carol", "dave=dave")

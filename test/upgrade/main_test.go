@@ -42,9 +42,10 @@ var (
 	seventh  = &release{name: "03351732", commit: "0335173225f0e27ce595f812f066457426f970ca", level: 7}
 	eighth   = &release{name: "321f3ce5", commit: "321f3ce54b477999a3b90a7b3aea673e921b759e", level: 8}
 	ninth    = &release{name: "d11461ba", commit: "d11461bab533a9473fd9765c8ab506aee0a177d8", level: 8}
-	releases = []*release{first, second, third, fourth, fifth, sixth, seventh, eighth, ninth}
+	tenth    = &release{name: "233696a4", commit: "233696a40daf118321af8b9fca1d8cde2db2188f", level: 8}
+	releases = []*release{first, second, third, fourth, fifth, sixth, seventh, eighth, ninth, tenth}
 	// shortReleases are the only ones that -short builds, because each build takes minutes.
-	shortReleases = []*release{first, third, eighth, ninth}
+	shortReleases = []*release{first, third, eighth, tenth}
 )
 
 func (r *release) isLeftOut() bool { return testing.Short() && !slices.Contains(shortReleases, r) }

@@ -89,7 +89,8 @@ func (c *cluster) compact(topic string, configs ...string) {
 
 func (c *cluster) createCompacted(topic string, configs ...string) {
 	c.run("topic create %s --partitions %d --replication-factor %[2]d --config cleanup.policy=compact --config segment.ms=1 "+
-		"--config delete.retention.ms=1 --config min.cleanable.dirty.ratio=0.001%s", topic, len(c.Nodes()), strings.Join(append([]string{""}, configs...), " --config "))
+		"--config delete.retention.ms=1 --config min.cleanable.dirty.ratio=0.001 --config max.compaction.lag.ms=31536000000%s",
+		topic, len(c.Nodes()), strings.Join(append([]string{""}, configs...), " --config "))
 }
 
 // deleteKey writes a value, its tombstone and two other keys to each partition.

@@ -44,6 +44,11 @@ type Partition struct {
 	Waits []ReplicaWait `json:"waits,omitempty"`
 	// readersWaits say how long the tombstones stay that all replicas have compacted past.
 	readersWaits []private.ReadersWait
+	// Stays says why the oldest tombstone is still there, such as "for readers". StaysUntil is when that ends, if a time ends it.
+	Stays      string     `json:"stays,omitempty"`
+	StaysUntil admin.Time `json:"staysUntil,omitzero"`
+	// stay also says how long the later ones stay. It may be nil.
+	stay *private.TombstoneStay
 	// SafeFrom is the lowest offset from which a reader can resume without missing a tombstone, or -1 if it is not known.
 	SafeFrom int64 `json:"safeFrom"`
 	// HeldForGroupsSince is when groups or Obstacle began to delay a removal.
@@ -161,6 +166,9 @@ func compactionOf(p *private.CompactionState, nameOf map[[16]byte]string, leader
 	if r := p.Release; r != nil {
 		d.SafeFrom, d.HeldForGroupsSince, d.Obstacle = r.SafeFrom, admin.TimeOf(r.HeldSince), r.Obstacle
 	}
+	if d.stay = p.Stay; d.stay != nil {
+		d.Stays, d.StaysUntil = string(d.stay.Why), admin.TimeOf(d.stay.UntilMs)
+	}
 	d.LastPass, d.HeldSince, d.NextPass, d.NextReason = admin.TimeOf(p.LastPass), admin.TimeOf(p.HeldSince), admin.TimeOf(p.NextPass), p.NextReason
 	for _, r := range p.Replicas {
 		d.Replicas = append(d.Replicas, Replica{r.ID, r.CleanUpTo, r.TransactionsTo})
@@ -169,4 +177,9 @@ func compactionOf(p *private.CompactionState, nameOf map[[16]byte]string, leader
 		d.Waits = append(d.Waits, ReplicaWait{w.ID, string(w.Cause), w.Tombstones, w.Markers, w.Bytes})
 	}
 	return d
+}
+
+// WaitsForGroup reports whether a group, named or not, delays the removal of tombstones.
+func (p *Partition) WaitsForGroup() bool {
+	return !p.HeldForGroupsSince.IsZero() || p.Stays == string(private.StaysForGroup)
 }

@@ -26,7 +26,7 @@ const compactTimeout = 5 * time.Second
 
 const needsAlter = "compacting it needs the permission ALTER"
 
-// Run is a forced compaction. The brokers store nothing of it, so it is all that Compact needs to go on.
+// Run is a forced compaction. It is all that Compact needs to go on.
 type Run struct {
 	Topic   string `json:"topic"`
 	TopicID string `json:"topicId"`
@@ -37,6 +37,11 @@ type Run struct {
 	Replicas  int               `json:"replicas"`
 	Compacted int               `json:"compacted"`
 	Obstacles []ErasureObstacle `json:"obstacles"`
+
+	// KeepTombstones is set if only the overwritten and deleted values are to go.
+	KeepTombstones bool `json:"-"`
+	// removedBy has what the leaders have answered to CompactErased, by partition.
+	removedBy map[int32]int64
 }
 
 // Plan returns a run up to the present ends of a topic, and the log starts. It changes nothing.
@@ -79,28 +84,50 @@ func metadataOf(ctx context.Context, c *admin.Client, run *Run) (*kmsg.MetadataR
 // Compact asks every replica to compact as far as the run says, and updates its progress. It does not wait. Repeat it until the run
 // is done, since a broker that restarts forgets the request. A run without offsets only checks that the brokers would accept it.
 func Compact(ctx context.Context, c *admin.Client, run *Run) error {
-	return compact(ctx, c, run, nil)
+	return compact(ctx, c, run, nil, nil)
+}
+
+// CompactErased is Compact for an erasure, which removes values but hurries no tombstone. erasedBelow has, by partition, the offset after
+// the last tombstone of an erased key. removedBy is when those tombstones will be gone. It is zero unless all their leaders have said so.
+func CompactErased(ctx context.Context, c *admin.Client, run *Run, erasedBelow map[int32]int64) (removedBy time.Time, _ error) {
+	err := compact(ctx, c, run, nil, func(t *private.CompactTarget) { t.ForErasure, t.ErasedBelow = true, erasedBelow[t.Partition] })
+	var lastMs int64
+	for p := range erasedBelow {
+		if run.removedBy[p] == 0 {
+			return time.Time{}, err
+		}
+		lastMs = max(lastMs, run.removedBy[p])
+	}
+	if err != nil || lastMs == 0 {
+		return time.Time{}, err
+	}
+	return time.UnixMilli(lastMs).UTC().Truncate(time.Second), nil
 }
 
 // AnnounceErasure has the brokers of a topic write an erasure to their audit logs. Call it before the first tombstone, so that an
 // erasure that is interrupted has a line too. It fails if no broker has accepted the request.
 func AnnounceErasure(ctx context.Context, c *admin.Client, topic string, note private.ErasureNote) error {
 	run := &Run{Topic: topic}
-	if err := compact(ctx, c, run, &note); err != nil || run.Compacted > 0 {
+	if err := compact(ctx, c, run, &note, nil); err != nil || run.Compacted > 0 {
 		return err
 	}
 	return fmt.Errorf("no broker of topic %s could write the erasure to its audit log: %v", topic, run.Obstacles)
 }
 
-func compact(ctx context.Context, c *admin.Client, run *Run, note *private.ErasureNote) error {
+// compact sends one round of requests. note and adapt may be nil.
+func compact(ctx context.Context, c *admin.Client, run *Run, note *private.ErasureNote, adapt func(*private.CompactTarget)) error {
 	meta, err := metadataOf(ctx, c, run)
 	if err != nil {
 		return err
 	}
 	targets := map[int32][]private.CompactTarget{}
 	for _, p := range meta.Topics[0].Partitions {
+		target := private.CompactTarget{Partition: p.Partition, UpTo: run.UpTo[p.Partition], ForErasure: run.KeepTombstones}
+		if adapt != nil {
+			adapt(&target)
+		}
 		for _, id := range p.Replicas {
-			targets[id] = append(targets[id], private.CompactTarget{Partition: p.Partition, UpTo: run.UpTo[p.Partition]})
+			targets[id] = append(targets[id], target)
 		}
 	}
 	links, ids := c.LookupBrokers(), lists.SortedKeys(targets)
@@ -115,6 +142,7 @@ func compact(ctx context.Context, c *admin.Client, run *Run, note *private.Erasu
 		return err
 	}
 	run.Done, run.Replicas, run.Compacted, run.Obstacles = false, 0, 0, []ErasureObstacle{}
+	run.removedBy = map[int32]int64{}
 	for i, id := range ids {
 		if err := run.add(id, targets[id], answers[i], errs[i]); err != nil {
 			return err
@@ -167,6 +195,9 @@ func (run *Run) add(broker int32, targets []private.CompactTarget, answers []pri
 			What: "it cannot be asked to compact: " + err.Error(), Remedy: "bring it back, or move its replicas away"})
 	}
 	for i, a := range answers {
+		if a.RemovedByMs > 0 {
+			run.removedBy[targets[i].Partition] = a.RemovedByMs
+		}
 		if a.WaitsFor == "" {
 			run.Compacted++
 			continue

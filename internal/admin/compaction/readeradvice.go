@@ -73,7 +73,7 @@ func adviseNotices(readers []Reader) (advice []ReaderAdvice) {
 		advice = append(advice, ReaderAdvice{Topic: topic, State: ReaderPossiblyMissed, ClientID: last.ClientID, Host: last.Host,
 			Problem: fmt.Sprintf("Clients have read %s below removed tombstones, most recently %s on %s. Browsing a topic does that.",
 				topic, last.ClientID, last.Host),
-			Remedy: "Nothing is needed unless one of them has resumed from state that is older than delete.retention.ms. This notice ends after a day."})
+			Remedy: "Nothing is needed unless one of them has resumed from state that is older than those tombstones. This notice ends after a day."})
 	}
 	return advice
 }
@@ -139,6 +139,9 @@ func adviseGroup(r Reader, partitions string) ReaderAdvice {
 		}
 	case ReaderHeld:
 		a.Problem = fmt.Sprintf("Tombstones in %s are kept until group %s has read them.", partitions, r.Group)
+		if !r.Deadline.IsZero() {
+			a.Problem += fmt.Sprintf(" From %s on, %s ends that hold.", r.Deadline, metadata.HoldTimeoutKey)
+		}
 		a.Remedy = "Let the group catch up. If it no longer reads the topic, delete its offsets."
 		if a.Command = forget; r.Committed < 0 {
 			a.Remedy, a.Command = "The group has members but no offset there. Let it commit, or stop its members.", ""
@@ -146,19 +149,6 @@ func adviseGroup(r Reader, partitions string) ReaderAdvice {
 	case ReaderPossiblyMissed, ReaderReset:
 		a.Problem = fmt.Sprintf("Tombstones in %s were removed while group %s was behind them, probably without harm.", partitions, r.Group)
 		a.Remedy = "Nothing is needed if it was reading from the beginning into an empty copy, or had read them before."
-	case ReaderAtRisk:
-		when := fmt.Sprintf("they can be removed from %s on", r.Deadline)
-		if r.Overdue {
-			when = "they can be removed once every replica has compacted past them"
-		}
-		a.Problem = fmt.Sprintf("Group %s will miss tombstones in %s unless it reads them in time: %s.", r.Group, partitions, when)
-		a.Remedy = "Let the group catch up, or make the removal wait for it."
-		if r.Held {
-			a.Remedy = "Let the group catch up, or lift the limit on how long the removal waits for it."
-			a.Command = commandLine("config alter topic", r.Topic, "--set", metadata.HoldTimeoutKey+"=-1")
-		} else if !strings.ContainsAny(r.Group, ",*") && r.Group == strings.TrimSpace(r.Group) { // a list would read it otherwise
-			a.Command = commandLine("config alter topic", r.Topic, "--append", metadata.HeldGroupsKey+"="+r.Group)
-		}
 	}
 	return a
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -28,9 +27,7 @@ type ReaderState string
 const (
 	// ReaderMissed means that some were removed, so the group may keep keys that are deleted.
 	ReaderMissed ReaderState = "missed"
-	// ReaderAtRisk means that they can be removed from the deadline on.
-	ReaderAtRisk ReaderState = "at-risk"
-	// ReaderHeld means that their removal waits for the group without a deadline.
+	// ReaderHeld means that their removal waits for a group that the topic names.
 	ReaderHeld ReaderState = "held"
 	// ReaderPossiblyMissed means that some were removed, but the reader has probably not seen the values that they delete.
 	ReaderPossiblyMissed ReaderState = "possibly-missed"
@@ -39,10 +36,10 @@ const (
 )
 
 func (s ReaderState) urgency() int {
-	return slices.Index([]ReaderState{ReaderPossiblyMissed, ReaderReset, ReaderHeld, ReaderAtRisk, ReaderMissed}, s)
+	return slices.Index([]ReaderState{ReaderPossiblyMissed, ReaderReset, ReaderHeld, ReaderMissed}, s)
 }
 
-// Reader is a group or a client that has missed tombstones of a partition, or has yet to read some whose removal is scheduled.
+// Reader is a group or a client that has missed tombstones of a partition, or a named group that has yet to read some.
 type Reader struct {
 	Group string `json:"group"`
 	// ClientID and Host are set instead of Group.
@@ -54,11 +51,9 @@ type Reader struct {
 	State     ReaderState `json:"state"`
 	// Held is set if the topic's compaction.coordination.groups names the group.
 	Held bool `json:"held"`
-	// Due is when delete.retention.ms ends for the first unread tombstone, and Deadline is when that one can be removed.
+	// Due is when delete.retention.ms ends for the first unread tombstone, and Deadline is when the timeout ends the hold on it.
 	Due      admin.Time `json:"due,omitzero"`
 	Deadline admin.Time `json:"deadline,omitzero"`
-	// Overdue is set if Deadline has passed, as it does while the removal waits for a replica. It is then no time to show.
-	Overdue bool `json:"overdue,omitempty"`
 	// Missed is when the group last missed tombstones, and MissedFrom is its offset at the first time.
 	Missed     admin.Time `json:"missed,omitzero"`
 	MissedFrom int64      `json:"missedFrom,omitempty"`
@@ -253,7 +248,9 @@ func finishReaders(c *admin.Client, answers []*private.DescribeReadersResponse, 
 	var readers []Reader
 	for _, answer := range answers {
 		for _, r := range answer.Readers {
-			readers = append(readers, readerOf(r))
+			if reader := readerOf(r); reader.State != ReaderHeld || reader.Held { // A broker of 0.10.0 lists every group that is behind.
+				readers = append(readers, reader)
+			}
 		}
 	}
 	return unreadTombstonesOf(readers, complete)
@@ -262,20 +259,18 @@ func finishReaders(c *admin.Client, answers []*private.DescribeReadersResponse, 
 func readerOf(r private.Reader) Reader {
 	optional := func(millis int64) admin.Time { return admin.TimeOf(cmp.Or(millis, -1)) }
 	out := Reader{
-		Group: r.Group, Topic: r.Topic, Partition: r.Partition, Committed: r.Offset, State: ReaderAtRisk, Held: r.Held,
+		Group: r.Group, Topic: r.Topic, Partition: r.Partition, Committed: r.Offset, State: ReaderHeld, Held: r.Held,
 		Due: optional(r.DueMs), Deadline: optional(r.DeadlineMs), Missed: optional(r.MissedMs), MissedFrom: r.MissedFrom,
 		ClientID: r.Client.Name, Host: r.Client.Host, Resumed: r.Grade >= reading.Skipped, Reset: optional(r.RefusedMs),
-		Expired: r.IsExpiredGroup(), Overdue: r.DeadlineMs > 0 && r.DeadlineMs < time.Now().UnixMilli(),
+		Expired: r.IsExpiredGroup(),
 	}
 	switch {
 	case r.MissedMs != 0 && r.Grade != reading.Possible:
 		out.State = ReaderMissed
 	case r.RefusedMs != 0:
 		out.State = ReaderReset
-	case r.MissedMs != 0 && r.DueMs == 0:
+	case r.MissedMs != 0 && (r.DueMs == 0 || !r.Held):
 		out.State = ReaderPossiblyMissed
-	case r.Held && out.Deadline.IsZero():
-		out.State = ReaderHeld
 	}
 	return out
 }

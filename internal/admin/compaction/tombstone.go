@@ -2,9 +2,11 @@ package compaction
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/protocol/private"
 )
 
 // Tombstone is what a reader can find out about one tombstone.
@@ -20,7 +22,7 @@ type Tombstone struct {
 
 // Wait is one thing that keeps a tombstone.
 type Wait struct {
-	// For is compaction, retention, replica, tier, group, answer, record or unknown.
+	// For is compaction, retention, replica, tier, readers, group, answer, record or unknown.
 	For    string `json:"for"`
 	Reason string `json:"reason"`
 	// Until is when the wait ends, if that is known. For retention, a replica that has yet to compact moves it.
@@ -34,6 +36,7 @@ func (t Tombstone) Waits(p *Partition, now time.Time) (waits []Wait) {
 		return append(t.ownWaits(now), Wait{For: "unknown", Reason: "it may also wait for compaction, replicas or groups; the leader could " +
 			"not be asked, which needs the permission DESCRIBE on the cluster"})
 	}
+	kept := t.keptWaits(p, now)
 	for _, w := range p.readersWaits {
 		if until := admin.TimeOf(w.UntilMs); w.From <= t.Offset && t.Offset < w.To && until.After(t.Horizon.Time) {
 			t.Horizon = until
@@ -48,7 +51,7 @@ func (t Tombstone) Waits(p *Partition, now time.Time) (waits []Wait) {
 	default:
 		waits = append(waits, Wait{For: "compaction", Reason: "no pass of compaction has reached it yet"})
 	}
-	waits = append(append(append(waits, t.ownWaits(now)...), t.copyWaits(p)...), t.readerWaits(p, now)...)
+	waits = slices.Concat(waits, t.ownWaits(now), t.copyWaits(p), kept, t.readerWaits(p, now))
 	if len(waits) == 0 {
 		return []Wait{{For: "compaction", Reason: "it is due, and the next pass of compaction can remove it"}}
 	}
@@ -66,6 +69,18 @@ func (t Tombstone) ownWaits(now time.Time) (waits []Wait) {
 		waits = append(waits, Wait{For: "record", Reason: "it is the last record of its partition, which stays until another one is written"})
 	}
 	return waits
+}
+
+// keptWaits covers a tombstone that stays for consumers that are away.
+func (t Tombstone) keptWaits(p *Partition, now time.Time) []Wait {
+	if p.stay == nil || t.Offset < p.stay.KeptFrom || t.Offset >= p.Replicas[0].CleanUpTo {
+		return nil
+	}
+	w := Wait{For: "readers", Reason: "it stays for consumers that are away while tombstones take little space, and until a later pass of compaction"}
+	if until := admin.TimeOf(t.Horizon.UnixMilli() + p.stay.KeepMs); !t.Horizon.IsZero() && until.After(now) {
+		w.Until = until
+	}
+	return []Wait{w}
 }
 
 func (t Tombstone) copyWaits(p *Partition) (waits []Wait) {
@@ -97,7 +112,7 @@ func (t Tombstone) readerWaits(p *Partition, now time.Time) (waits []Wait) {
 	}
 	if p.Unread != nil {
 		for _, r := range p.Unread.Readers {
-			if r.Held && r.Committed <= t.Offset && (r.State == ReaderHeld || r.Deadline.After(now)) {
+			if r.Held && r.Committed <= t.Offset && !r.Due.IsZero() && (r.Deadline.IsZero() || r.Deadline.After(now)) {
 				waits = append(waits, Wait{For: "group", Reason: fmt.Sprintf("group %s has not read it", r.Group)})
 			}
 		}
@@ -105,7 +120,7 @@ func (t Tombstone) readerWaits(p *Partition, now time.Time) (waits []Wait) {
 	if len(waits) == 0 && (p.Unread == nil || !p.Unread.Complete) {
 		return []Wait{{For: "unknown", Reason: "it may wait for a group that could not be listed"}}
 	}
-	if len(waits) == 0 && !p.HeldForGroupsSince.IsZero() {
+	if len(waits) == 0 && p.WaitsForGroup() {
 		return []Wait{{For: "group", Reason: "a group holds back the tombstones of this partition"}}
 	}
 	return waits

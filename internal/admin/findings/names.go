@@ -44,7 +44,7 @@ var namesByCode = []struct {
 		mirror-source-damaged mirror-topic-missing mirror-unsupported node-starting reader-tracking-incomplete records-damaged
 		records-unrecoverable replica-cannot-open replica-fetch-failing replica-offline replica-preparing tier-ahead-of-log
 		tier-comparison-waiting tier-conflict tier-download-failing tier-objects-damaged tier-upload-failing tombstones-wait-for-replica`},
-	{ExistingTopics | QuotedGroup, "hold-ending tombstones-missed"},
+	{ExistingTopics | QuotedGroup, "tombstones-missed"},
 	{ExistingTopics, "transaction-hanging"},
 	{ExistingTopics | QuotedTransactionalID, "transaction-waiting"},
 	{AnyTopic | AnyGroup, "mirror-offsets-not-copied"},

@@ -135,12 +135,6 @@ var partitions = []entry{
 		Page:    "operate/monitoring.md#background-work-that-is-overdue",
 	},
 	{
-		Code:    "hold-ending",
-		Meaning: "A group was taken out of `compaction.coordination.groups` while it has tombstones to read.",
-		Remedy:  "Name the group again before the time in the message. If it no longer reads the topic, delete its offsets.",
-		Page:    "operate/readers.md#when-a-tool-has-dropped-a-hold",
-	},
-	{
 		Code:    "erasure-overdue",
 		Meaning: "Deleted values of a topic may still exist after their deadline.",
 		Remedy:  "Run `kbroker compaction describe TOPIC`, and resolve what the erasure waits for.",
@@ -162,7 +156,7 @@ var partitions = []entry{
 		Code:    "reader-tracking-incomplete",
 		Meaning: "Compacted topics have more clients than can be tracked, so one with its own offsets may miss tombstones without a warning.",
 		Remedy:  "Add the client ids that keep no state across restarts to `compaction.coordination.ignored.readers`.",
-		Page:    "operate/readers.md#consumers-with-a-new-id-at-each-start",
+		Page:    "operate/readers.md#end-a-report",
 	},
 	{
 		Code:    "coordinator-load-failed",

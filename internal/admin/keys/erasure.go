@@ -33,9 +33,28 @@ func (r *Request) Begin(ctx context.Context, p *Plan) error {
 		} else if err != nil {
 			e.Problem, e.Tombstones = "not all tombstones were acknowledged: "+err.Error(), map[int32]int{}
 		}
-		e.Compaction.UpTo = maps.Clone(e.Below)
+		e.Compaction.UpTo, e.TombstonesBelow = maps.Clone(e.Below), tombstoneEnds(p.Findings.Topics[i].Matches, e)
 	}
 	return nil
+}
+
+// tombstoneEnds returns the offset after the last tombstone of a matching key, by partition. That includes keys that were deleted before.
+func tombstoneEnds(matches []*Match, e *TopicErasure) map[int32]int64 {
+	ends := map[int32]int64{}
+	for _, m := range matches {
+		if e.Tombstones[m.Partition] > 0 {
+			ends[m.Partition] = e.Below[m.Partition]
+		} else if m.Tombstone {
+			ends[m.Partition] = max(ends[m.Partition], m.Offset+1)
+		}
+	}
+	return ends
+}
+
+// compact repeats the request for compaction.
+func (r *Request) compact(ctx context.Context, e *TopicErasure) (err error) {
+	e.TombstonesRemovedBy, err = compaction.CompactErased(ctx, r.Client, e.Compaction, e.TombstonesBelow)
+	return err
 }
 
 // Compact asks once for the compaction of the topics, for a caller who wants no proof.
@@ -44,7 +63,7 @@ func (r *Request) Compact(ctx context.Context, rc *Receipt) error {
 		if !e.isPending() {
 			continue
 		}
-		if err := compaction.Compact(ctx, r.Client, e.Compaction); err != nil {
+		if err := r.compact(ctx, e); err != nil {
 			return err
 		}
 	}
@@ -117,7 +136,7 @@ func isOver(ctx context.Context) bool {
 // advance repeats the request for compaction, and returns what is in the way.
 func (r *Request) advance(ctx context.Context, e *TopicErasure) ([]compaction.ErasureObstacle, error) {
 	run := e.Compaction
-	if err := compaction.Compact(ctx, r.Client, run); err != nil {
+	if err := r.compact(ctx, e); err != nil {
 		return nil, err
 	}
 	state, err := compaction.ConfirmErasure(ctx, r.Client, e.Topic, e.Below, e.Starts, nil)

@@ -71,6 +71,8 @@ type Match struct {
 	headers []record.KeyValue
 	// deleted is set if the newest record is a tombstone outside of a transaction, which might have been aborted.
 	deleted bool
+	// deletedInSource is set if a mirror has copied that tombstone.
+	deletedInSource bool
 	// firstValueOffset and lastValueTime describe the records that Values counts.
 	firstValueOffset, lastValueTime int64
 }

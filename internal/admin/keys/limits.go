@@ -3,6 +3,7 @@ package keys
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/kbroker/kbroker/internal/base/copies"
 )
@@ -69,4 +70,24 @@ func (rc *Receipt) noteDoubts(e *TopicErasure, doubts []Doubt) {
 			rc.addLimits(fmt.Sprintf(limitsOfDoubts[d.Kind], e.Topic))
 		}
 	}
+}
+
+// describeTombstones says until when the keys of a confirmed erasure stay in their tombstones, or returns "" if there are none.
+func (rc *Receipt) describeTombstones() string {
+	const stay = "The keys stay in their tombstones, so that consumers that are away learn of the erasure. "
+	var last time.Time
+	for _, e := range rc.Topics {
+		switch {
+		case !e.Confirmed || len(e.TombstonesBelow) == 0:
+		case e.TombstonesRemovedBy.IsZero():
+			return stay + "The cluster has not stored a time for their removal, which needs kbroker.version 9 and an active controller; " +
+				"erase the keys again once it has both."
+		case e.TombstonesRemovedBy.After(last):
+			last = e.TombstonesRemovedBy
+		}
+	}
+	if last.IsZero() {
+		return ""
+	}
+	return stay + "Those are removed by " + last.Format(time.RFC3339) + ", unless a replica is away or a named group has not read them."
 }

@@ -58,7 +58,7 @@ func (r *Request) Plan(ctx context.Context, withProof bool) (*Plan, error) {
 	mirrors := r.Client.MirroredTopics(ctx)
 	names, err := r.selectTopics(c)
 	if err == nil && r.Topic != "" { // A refusal should not wait for the search.
-		err = r.topic(r.Topic).checkErasable(ctx, mirrors[r.Topic], withProof)
+		err = r.topic(r.Topic).checkErasable(ctx, withProof)
 	}
 	if err != nil {
 		return nil, err
@@ -123,7 +123,10 @@ func (r *Request) planTopic(ctx context.Context, f *TopicFindings, e *TopicErasu
 		}
 	}
 	if err == nil && r.Topic == "" && !f.policy.uncompacted {
-		err = r.topic(f.Topic).checkErasable(ctx, mirror, withProof)
+		err = r.topic(f.Topic).checkErasable(ctx, withProof)
+	}
+	if err == nil && mirror != "" && !f.policy.uncompacted {
+		err = relyOnSource(f, mirror)
 	}
 	// A user who may not read the configs learns of the policy from the refusal.
 	if f.policy.uncompacted || errors.Is(err, kerr.PolicyViolation) {
@@ -153,11 +156,23 @@ func (r *Request) planTopic(ctx context.Context, f *TopicFindings, e *TopicErasu
 	return nil
 }
 
+// relyOnSource is for a topic that only its mirror writes to. The tombstones have to come from the source, and the rest of the erasure is
+// as in any other topic.
+func relyOnSource(f *TopicFindings, mirror string) error {
+	for _, m := range f.Matches {
+		if m.deletedInSource = m.deleted; !m.deleted && !m.KeyStays {
+			return fmt.Errorf("topic %s is a copy that mirror %s keeps; erase the key in the source, run "+
+				"'kbroker mirror wait %[2]s %[1]s', and then erase it here again", f.Topic, mirror)
+		}
+	}
+	return nil
+}
+
 // tombstonesFor returns the matches that need a tombstone, by partition.
 func tombstonesFor(matches []*Match) map[int32][]*Match {
 	needed := map[int32][]*Match{}
 	for _, m := range matches {
-		if !m.KeyStays && (m.Values > 0 || !m.deleted) {
+		if !m.KeyStays && !m.deletedInSource && (m.Values > 0 || !m.deleted) {
 			needed[m.Partition] = append(needed[m.Partition], m)
 		}
 	}
@@ -213,12 +228,7 @@ func (f *TopicFindings) hasUnusuallyMany() bool {
 	return false
 }
 
-// checkErasable takes the name of the mirror that copies the topic, if there is one.
-func (t *Topic) checkErasable(ctx context.Context, mirror string, withProof bool) error {
-	if mirror != "" {
-		return fmt.Errorf("topic %s is a copy that mirror %s keeps; erase the key in the source, and then run "+
-			"'kbroker mirror wait %[2]s %[1]s' and 'kbroker compaction run %[1]s --wait' here", t.Name, mirror)
-	}
+func (t *Topic) checkErasable(ctx context.Context, withProof bool) error {
 	if t.Name == model.SchemasTopic {
 		return fmt.Errorf("topic %s belongs to the schema registry; remove a schema with kbroker schema delete --permanent, "+
 			"and then run kbroker compaction run %[1]s --wait", t.Name)

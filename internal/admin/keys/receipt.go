@@ -45,6 +45,8 @@ type Receipt struct {
 	Topics     []*TopicErasure              `json:"topics"`
 	Obstacles  []compaction.ErasureObstacle `json:"obstacles"`
 	NotCovered []string                     `json:"notCovered"`
+	// TombstoneNote says how long the erased keys stay in their tombstones. It is empty if there are none.
+	TombstoneNote string `json:"tombstoneNote,omitempty"`
 }
 
 // HashedSelector is what a receipt says about its request.
@@ -98,6 +100,10 @@ type TopicErasure struct {
 	Tombstones map[int32]int   `json:"tombstones"`
 	Below      map[int32]int64 `json:"below,omitempty"`
 	Starts     map[int32]int64 `json:"logStarts,omitempty"`
+	// TombstonesBelow has the offset after the last tombstone of an erased key, by partition. Those tombstones have the keys, and stay for
+	// consumers that are away. TombstonesRemovedBy is when they will be gone, or zero if the brokers have not said.
+	TombstonesBelow     map[int32]int64 `json:"tombstonesBelow,omitempty"`
+	TombstonesRemovedBy time.Time       `json:"tombstonesRemovedBy,omitzero"`
 	// Compaction is nil if nothing is erased from the topic.
 	Compaction *compaction.Run `json:"compaction,omitempty"`
 	// TopicID and Partitions are set in an erasure of records. ErasedBefore counts the records of earlier requests, which the search
@@ -217,6 +223,7 @@ func (rc *Receipt) issue(now time.Time, exact bool) {
 		}
 	}
 	rc.Receipt, rc.Ended, rc.Complete = rc.ID, now.UTC(), len(short) == 0
+	rc.TombstoneNote = rc.describeTombstones()
 	rc.Erased = rc.Complete && len(rc.WrittenAgain) == 0
 	rc.Summary = fmt.Sprintf("Erased %s in %s.", plural(keys, "key"), plural(topics, "topic"))
 	if rc.Found == 0 {

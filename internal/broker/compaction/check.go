@@ -39,6 +39,9 @@ func (r *Replica) check(now time.Time) {
 		r.offerTombstones(&decided, now)
 		r.checkOverdue(&decided, now)
 	}
+	if at := decided.permitted.changesAt; !at.IsZero() {
+		r.checkAt(at)
+	}
 
 	wakeAt := r.disk().driver.check(&decided, now)
 	if t := decided.premises.tier; t != nil && !decided.removal.Paused {

@@ -14,6 +14,8 @@ type decision struct {
 	removal  coord.Decision
 	facts    coord.Facts
 	premises premises
+	// permitted is zero in a decision that does not look the permit up.
+	permitted permitted
 	// progress is how far this replica's disk is compacted.
 	progress coord.Progress
 	// manifest is nil unless the topic is tiered and one is loaded. tierExpiry is when time alone moves its limits, or zero.
@@ -32,25 +34,27 @@ type premises struct {
 
 func (r *Replica) premises() premises {
 	cfg := r.log.Partition().Config()
+	keep := time.Duration((&coord.KeepFacts{RetentionMs: cfg.DeleteRetention.Milliseconds()}).KeepMs()) * time.Millisecond
 	return premises{
 		compact: cfg.CleanupCompact,
 		minLag:  cfg.MinCompactionLag,
-		delays:  rules.Delays{Grace: r.c.o.Config().Tier.Grace, Retention: cfg.DeleteRetention},
+		delays:  rules.Delays{Grace: r.c.o.Config().Tier.Grace, Retention: cfg.DeleteRetention, Keep: keep},
 		tier:    r.tier.Load(),
 	}
 }
 
 // decide gathers the facts for coord.Decide. Replica.mu must not be held.
-func (r *Replica) decide(now time.Time) decision { return r.decideBelow(r.permittedBelow(), now) }
+func (r *Replica) decide(now time.Time) decision { return r.decideWith(r.permitted(now), now) }
 
 // decideWithoutPermit is for metrics and warnings, which ask only about the replicas and the tier. Looking up the permit takes the log's
 // lock, which a hanging disk may hold.
-func (r *Replica) decideWithoutPermit(now time.Time) decision { return r.decideBelow(0, now) }
+func (r *Replica) decideWithoutPermit(now time.Time) decision { return r.decideWith(permitted{}, now) }
 
-func (r *Replica) decideBelow(permitted int64, now time.Time) decision {
-	d := decision{premises: r.premises()}
+func (r *Replica) decideWith(p permitted, now time.Time) decision {
+	d := decision{premises: r.premises(), permitted: p}
 	d.facts = coord.Facts{
-		Released:     permitted,
+		Released:     p.below,
+		ErasedBelow:  p.requests.ErasedBelow,
 		End:          r.log.Partition().LastStableOffset(),
 		NowMs:        now.UnixMilli(),
 		ClockTrusted: r.c.o.ClockTrusted(now),

@@ -7,6 +7,7 @@ import (
 	"github.com/kbroker/kbroker/cleaner"
 	"github.com/kbroker/kbroker/cleaner/coord"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/broker/compaction/permit"
 	"github.com/kbroker/kbroker/internal/broker/compaction/schedule"
 	"github.com/kbroker/kbroker/internal/broker/compaction/status"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -48,13 +49,30 @@ func (r *Replica) state(now time.Time) (s private.CompactionState, leads bool) {
 	if j, err := shown.plan(&decided, now); err == nil {
 		end := j.facts.Cleanable.End
 		s.CleanableUpTo, s.Reason = end.Offset, boundOf(r.log.Partition(), end).String()
-		if at, ok := r.permits().NextPermit(now); ok { // The plan has only the tombstones that are permitted already.
+		if at, ok := r.permits().NextPermit(r.permitFacts(now)); ok { // The plan has only the tombstones that are permitted already.
 			j.plan.Add(schedule.DeleteHorizon, at)
 		}
 		s.NextPass, s.NextReason = nextPass(&j.plan, &decided.removal)
 	}
-	s.Release = r.permitState(now)
+	s.Release, s.Stay = r.permitState(now), r.stay(&decided, now)
 	return s, true
+}
+
+// stay says why the oldest tombstone of a user's topic is still there, or returns nil.
+func (r *Replica) stay(decided *decision, now time.Time) *private.TombstoneStay {
+	tombstones, known := r.tombstones(decided)
+	if !known || model.IsInternalTopic(r.log.Name().Topic) {
+		return nil
+	}
+	stay := r.permits().Stay(&tombstones, r.permitFacts(now))
+	if stay != nil && decided.removal.Paused {
+		stay.Why, stay.UntilMs = private.StaysUntilClockIsOK, -1
+	}
+	return stay
+}
+
+func (r *Replica) permitFacts(now time.Time) *permit.Facts {
+	return permitOwner{r}.Facts(r.c.o.Image(), now)
 }
 
 // nextPass returns the time of the next work in Unix milliseconds, and its reason. The time is -1 if only an event can cause work.
@@ -89,12 +107,10 @@ func boundOf(log *partition.Partition, end cleaner.Uncleanable) cleaner.Why {
 
 // permitState returns nil if the partition's tombstones need no permit.
 func (r *Replica) permitState(now time.Time) *private.ReleaseState {
-	img := r.c.o.Image()
-	if !r.needsPermit(img) {
+	if !r.needsPermit(r.c.o.Image()) {
 		return nil
 	}
-	facts := permitOwner{r}.Facts(img, now)
-	return r.permits().Describe(facts, activeSegmentBase(r.log.Partition()))
+	return r.permits().Describe(r.permitFacts(now), activeSegmentBase(r.log.Partition()))
 }
 
 func (r *Replica) leaderSnapshot(decided *decision) (l status.Leader, leads bool) {

@@ -2,6 +2,7 @@ package compaction
 
 import (
 	"context"
+	"math"
 	"runtime"
 	"time"
 
@@ -31,6 +32,8 @@ type disk struct {
 
 	// Replica.mu guards the following fields.
 	inventory inventory
+	// lastPassMs is coord.KeepFacts.LastPassMs. A restart forgets it, so that a tombstone then stays until the next pass.
+	lastPassMs int64
 	// confirmed says whether the leader compacts too (policy.go).
 	confirmed confirmation
 	// followed is the last end of the clean part after which a committed record was found (lastrecord.go).
@@ -50,10 +53,16 @@ type inventory struct {
 	// runs say where the tombstones are. They are valid if listed is set.
 	runs   []coord.Run
 	listed bool
+	// logBytes is the size of the log after that pass.
+	logBytes int64
 }
 
-func inventoryOf(res *cleaner.Result) inventory {
-	return inventory{retained: res.Retained, surveyed: true, runs: res.Runs(), listed: true}
+func (d *disk) inventoryOf(res *cleaner.Result) inventory {
+	has := inventory{retained: res.Retained, surveyed: true, runs: res.Runs(), listed: true}
+	for _, s := range d.r.log.Partition().Segments() {
+		has.logBytes += s.Size()
+	}
+	return has
 }
 
 // disk allocates the target on first use. Most topics are not compacted and never need it.
@@ -111,11 +120,26 @@ func (d *disk) assessWithoutTier(f *schedule.Facts, decided *decision, has *inve
 	}
 	// Say that 1 GB of overdue tombstones waits for an absent replica, beside 10 MB of live data. If they counted as clean data, the
 	// dirty ratio would let another 1 GB of superseded values collect before each pass.
-	overdue := has.retained.Backlog(coord.Limits{}, decided.removal.NowMs)
-	f.Cleanable.CleanBytes = max(f.Cleanable.CleanBytes-overdue.Bytes, 0)
+	f.Cleanable.CleanBytes = max(f.Cleanable.CleanBytes-d.overdueBytes(&has.retained, decided), 0)
 	f.Disk.NotListed = !decided.removal.Paused && d.r.needsListing(has)
 	f.Disk.KeptBits = d.r.hasKeptBits(decided.progress)
 	return nil
+}
+
+// overdueBytes returns the size of the tombstones and markers that would be gone if nobody needed them.
+//
+// Of the tombstones that stay for readers, those are the ones that Kafka would have removed in the last pass. If the others counted from
+// their horizons on, they would raise the dirty ratio, and so cause the very pass that they wait for (S1).
+func (d *disk) overdueBytes(retained *cleaner.Retained, decided *decision) int64 {
+	nowMs := decided.removal.NowMs
+	if decided.permitted.below == coord.NoHold || d.r.log.Partition().Config().MaxCompactionLag < math.MaxInt64 {
+		return retained.Backlog(coord.Limits{}, nowMs).Bytes
+	}
+	var lastPassMs int64
+	d.r.locked(func() { lastPassMs = d.lastPassMs })
+	markers := retained.Backlog(coord.Limits{TombstonesBelow: coord.NoHold}, nowMs)
+	tombstones := retained.Backlog(coord.Limits{MarkersBelow: coord.NoHold}, lastPassMs)
+	return markers.Bytes + tombstones.Bytes
 }
 
 func activeSegmentBase(log *partition.Partition) int64 {
@@ -143,7 +167,7 @@ func (d *disk) survey(ctx context.Context, j *job) error {
 	if err != nil {
 		return err
 	}
-	return d.driver.store(ctx, func() { d.inventory = inventoryOf(&res) })
+	return d.driver.store(ctx, func() { d.inventory = d.inventoryOf(&res) })
 }
 
 // compact runs one pass, and tells the other replicas how far it has got.
@@ -166,7 +190,8 @@ func (d *disk) compact(ctx context.Context, j *job) error {
 	if err == nil {
 		purged := purge{below: min(j.facts.LogStart, res.CleanUpTo), segment: r.log.Partition().Segments()[0]}
 		err = d.driver.store(ctx, func() {
-			d.inventory = inventoryOf(&res)
+			d.inventory = d.inventoryOf(&res)
+			d.lastPassMs = max(d.lastPassMs, passTime(j, &res))
 			d.driver.state.purged = purged
 			r.mu.machine.Compacted(res.Progress)
 			r.saveProgressLocked()
@@ -175,6 +200,18 @@ func (d *disk) compact(ctx context.Context, j *job) error {
 	}
 	d.driver.passEnded(j, passResult{copy: "log", read: res.BytesRead, written: res.BytesWritten, freed: res.Freed, err: err})
 	return err
+}
+
+// passTime returns the time at which a pass counts as one of Kafka's, or 0 if it has compacted no new record. A pass for the other replicas
+// only catches up with one that they ran at least delete.retention.ms earlier. On a quiet topic, Kafka would not run it.
+func passTime(j *job, res *cleaner.Result) int64 {
+	switch {
+	case res.CleanUpTo <= j.facts.Cleanable.From || j.decided.removal.Paused:
+		return 0
+	case j.plan.Due == schedule.OffsetAccepted:
+		return j.facts.Now.UnixMilli() - j.facts.Config.DeleteRetention.Milliseconds()
+	}
+	return j.facts.Now.UnixMilli()
 }
 
 // prepare does what has to be certain or durable before a pass removes any record.

@@ -11,7 +11,8 @@
 //     then go on with a leader that has removed the tombstone. So it is asked to compact up to 200 as well (overdue.go).
 //  5. The leader stores 200 in the metadata (recorded.go), and sends it to the followers as the new limit.
 //  6. A consumer may just have got k=old from broker 3, so the limit takes effect only after delete.retention.ms (decide.go).
-//  7. The leader permits the removal (permits.go). On each replica, a last pass then removes the tombstone, without any further write.
+//  7. Other consumers may be away for longer, so the tombstone stays while it is cheap, and at least until some later pass (coord.Keep).
+//  8. The leader permits the removal (permits.go). On each replica, a last pass then removes the tombstone, without any further write.
 //
 // Read those files first, after replica.go. The files whose names begin with tier, and takeover.go, concern only those features.
 //
@@ -19,7 +20,7 @@
 //
 //	schedule   whether a log needs work, why, and how urgently; pure
 //	exchange   when progress and limits are sent, and sent again
-//	permit     the wait for consumer groups, and the record that ends it
+//	permit     the wait for consumers that are away, and the record that ends it
 //	eraser     the removal of erased records
 //	status     descriptions, metrics and warnings
 //	passes     the throttle and the counters that all passes share
@@ -32,14 +33,15 @@
 //	compaction.K3  Progress is recorded after the pass is durable, and not at all if the log was truncated meanwhile.
 //	compaction.K4  The queue for a broker holds every partition with news for it. It may also hold some without.
 //	compaction.K5  A log that cannot be compacted is retried with backoff and delays no other log.
-//	compaction.K6  A log is never rolled or compacted because it is idle. But neither max.compaction.lag.ms nor the removal of a tombstone
-//	    or marker that has been compacted depends on a later write, unless it ends the log (lastrecord.go).
+//	compaction.K6  A log is never rolled or compacted because it is idle. But neither max.compaction.lag.ms, nor the removal of a marker,
+//	    nor that of a tombstone which a client has asked for depends on a later write, unless it ends the log (lastrecord.go).
 //	compaction.K7  From feature level 3 on, a pass removes a tombstone of a user's topic only below the permit in the metadata, or for a
 //	    newer record of its key.
 //	compaction.K8  A pass ends when a setting changes that decides what it removes. While the broker's clock is not trusted,
 //	    a pass sets no delete horizon and takes none for passed, and none runs over a tier or under min.compaction.lag.ms (clock.go).
 //	compaction.K9  From feature level 4 on, a broker's own default never makes a follower compact what its leader does not (policy.go).
-//	compaction.K10 A client's request changes when a log is rolled and gets a pass, and never what a pass removes (request.go).
+//	compaction.K10 A client's request changes when a log is rolled and gets a pass, and how long a tombstone stays for readers. It never
+//	    removes one that a replica, a group or delete.retention.ms keeps (request.go).
 //	compaction.K11 Every log that is due gets a worker, however much more urgent work keeps arriving (schedule.Plan.Rank).
 //	compaction.K12 A copy is compacted only after it has lost its erased records (erasure.go).
 //	compaction.K13 Without a tier, passes keep a tombstone or marker for delete.retention.ms after the last replica has compacted past it,

@@ -143,3 +143,6 @@ const day = 24 * time.Hour
 
 // dayLag has a record compacted after one day, and its tombstone removed after two.
 var dayLag = []string{"log.cleaner.max.compaction.lag.ms=86400000"}
+
+// distantDeadline causes no pass, but has tombstones removed on time instead of kept for readers.
+const distantDeadline = "log.cleaner.max.compaction.lag.ms=31536000000"

@@ -23,9 +23,23 @@ func TestIdleLogIsLeftAloneAndCostsNothing(t *testing.T) {
 	})
 }
 
+// compaction.K1, S1
+func TestLogThatKeepsItsTombstonesCostsNothing(t *testing.T) {
+	withLog(t, nil, func(t *testing.T, l *fakeLog) {
+		l.upgrade()
+		l.deleteKey()
+		l.replica.Force(2)
+		l.listed.Store(false) // The periodic warnings look at every listed replica.
+		time.Sleep(2 * day)
+		uses := l.uses.Load()
+		time.Sleep(100 * day)
+		require.Equal(t, []int64{uses, 1, 1}, []int64{l.uses.Load(), l.replica.c.counters.Passes.Load(), l.tombstonesAfter(0)})
+	})
+}
+
 // Each burst fills a third of a segment, and the pauses are longer than delete.retention.ms.
 func TestBurstsOfDeletesKeepOnlyTheirLastTombstones(t *testing.T) {
-	withLog(t, []string{"log.cleaner.delete.retention.ms=60000", "log.segment.bytes=1048576"}, func(t *testing.T, l *fakeLog) {
+	withLog(t, []string{"log.cleaner.delete.retention.ms=60000", "log.segment.bytes=1048576", distantDeadline}, func(t *testing.T, l *fakeLog) {
 		for burst := range 25 {
 			for i := range 10 {
 				key := fmt.Sprint(burst, "-", i)
@@ -99,7 +113,7 @@ func TestBusyLogIsLeftAloneUntilTheNextCheck(t *testing.T) {
 
 func TestLastTombstoneAndItsMarkerStayUntilARecordFollows(t *testing.T) {
 	for markers := range int64(2) {
-		withLog(t, nil, func(t *testing.T, l *fakeLog) {
+		withLog(t, []string{distantDeadline}, func(t *testing.T, l *fakeLog) {
 			l.upgrade()
 			l.write(time.Now(), nil)
 			l.writeKey(record.Options{Idempotent: true, Transactional: markers > 0, ProducerID: 1}, time.Now(), "last", nil)
@@ -130,7 +144,7 @@ func TestLastTombstoneAndItsMarkerStayUntilARecordFollows(t *testing.T) {
 }
 
 func TestRemovingATombstoneCompactsNothingElse(t *testing.T) {
-	withLog(t, []string{"log.cleaner.min.cleanable.ratio=1", "log.roll.ms=1000"}, func(t *testing.T, l *fakeLog) {
+	withLog(t, []string{"log.cleaner.min.cleanable.ratio=1", "log.roll.ms=1000", distantDeadline}, func(t *testing.T, l *fakeLog) {
 		l.deleteKey()
 		l.replica.Force(l.p.LogEndOffset())
 		require.EqualValues(t, 1, l.tombstonesAfter(time.Hour))

@@ -83,7 +83,7 @@ func newOverdueLeader(t *testing.T) *overdueLeader {
 	res, err := cleaner.Run(t.Context(), l.p, a, l.decision.removal.Limits, time.Now(),
 		cleaner.Settings{MapBytes: 1 << 16, LoadFactor: 0.9, Throttle: func(context.Context, int) error { return nil }})
 	require.NoError(t, err)
-	l.replica.disk().inventory = inventoryOf(&res)
+	l.replica.disk().inventory = l.replica.disk().inventoryOf(&res)
 	l.replica.mu.machine.Compacted(res.Progress)
 	l.decision.removal.NowMs = time.Now().Add(2 * day).UnixMilli()
 	return l

@@ -21,13 +21,37 @@ func (r *Replica) needsPermit(img *metadata.Image) bool {
 	return permit.Needed(img, r.log.Name().Topic)
 }
 
-// permittedBelow returns the offset below which the permit lets this log lose tombstones. It takes the log's lock.
-func (r *Replica) permittedBelow() int64 {
-	img := r.c.o.Image()
-	if !r.needsPermit(img) {
-		return coord.NoHold
+// permitted is what the readers of a log allow, and what clients have asked for.
+type permitted struct {
+	// below is the offset below which the log may lose tombstones. changesAt is when time alone raises it without a permit, or zero.
+	below     int64
+	changesAt time.Time
+	requests  coord.Requests
+}
+
+// permitted reads the permit. It takes the log's lock.
+//
+// A cluster under Apache Kafka's controllers has no permits. Each replica then asks coord.Keep by itself, and no group is waited for.
+func (r *Replica) permitted(now time.Time) (p permitted) {
+	img, log := r.c.o.Image(), r.log.Partition()
+	if model.IsInternalTopic(r.log.Name().Topic) {
+		return permitted{below: coord.NoHold}
 	}
-	return permit.Below(img.Removal(r.id()), r.log.Partition())
+	record := img.Removal(r.id())
+	r.locked(func() { p.requests = r.mu.requests })
+	p.requests = p.requests.With(permit.Requests(record, log))
+	if img.TracksRemovals() {
+		p.below = permit.Below(record, log)
+		return p
+	}
+	own := r.disk().inventoried()
+	own.Requests = p.requests
+	facts := own.KeepFacts(log.Config(), log.LogStartOffset())
+	p.below = coord.Keep(facts, now.UnixMilli()).Below
+	if ms, ok := facts.NextChange(now.UnixMilli()); ok {
+		p.changesAt = time.UnixMilli(ms)
+	}
+	return p
 }
 
 // permits returns nil unless the replica leads, and has had something to permit.
@@ -37,24 +61,28 @@ func (r *Replica) permits() *permit.Leader {
 	return r.mu.permits
 }
 
-// offerTombstones has a leader permit the removal of what is due. Replica.mu must not be held.
-func (r *Replica) offerTombstones(decided *decision, now time.Time) {
-	tombstones, known := r.tombstones(decided)
+// offerTombstones has a leader permit the removal of what is due. It reports whether a leader cannot do that yet. Replica.mu must not be held.
+func (r *Replica) offerTombstones(decided *decision, now time.Time) (notYet bool) {
 	r.mu.Lock()
 	leads, epoch := r.leadsLocked(), r.mu.leaderEpoch
 	r.mu.Unlock()
-	if !known || !leads || !r.needsPermit(r.c.o.Image()) {
-		return
+	if !leads || !r.needsPermit(r.c.o.Image()) {
+		return false
+	}
+	tombstones, known := r.tombstones(decided)
+	if !known {
+		return true
 	}
 	img := r.c.o.Applied()
 	if p := img.Partition(r.log.Name()); p == nil || p.LeaderEpoch != epoch || !img.TracksRemovals() {
 		r.checkAt(now.Add(passes.MinRetry)) // The broker is still applying the election.
-		return
+		return true
 	}
 	facts := permitOwner{r}.Facts(img, now)
 	if leader := r.permitsIn(epoch, facts.NeedLeader(&tombstones)); leader != nil {
 		leader.Offer(tombstones, facts)
 	}
+	return false
 }
 
 // permitsIn is permits for a leader epoch, which may have ended. It creates the state if that is needed.
@@ -73,12 +101,28 @@ func (r *Replica) permitsIn(epoch int32, needed bool) *permit.Leader {
 // tombstones describes the compacted part of the log, or of its tier. It returns false until that is known.
 func (r *Replica) tombstones(decided *decision) (t permit.Tombstones, known bool) {
 	if tier := decided.premises.tier; tier != nil {
-		t, known = tier.tombstones()
+		t, known = tier.tombstones(decided.permitted.requests)
 	} else {
 		t, known = r.disk().tombstones(decided)
 	}
-	t.LastData = decided.removal.LastData
+	t.LastData, t.Requests = decided.removal.LastData, decided.permitted.requests
 	return t, known
+}
+
+// inventoried returns what the last pass has found out about the tombstones on the disk.
+func (d *disk) inventoried() permit.Tombstones {
+	d.r.mu.Lock()
+	defer d.r.mu.Unlock()
+	return d.inventoriedLocked()
+}
+
+func (d *disk) inventoriedLocked() permit.Tombstones {
+	t := permit.Tombstones{LastPassMs: d.lastPassMs}
+	if has := &d.inventory; has.retained.Tombstones > 0 && !has.retained.LacksHorizons() {
+		t.First, _ = has.retained.FirstTombstone()
+		t.Horizons, t.Spans, t.LogBytes = has.runs, has.retained.Spans(), has.logBytes
+	}
+	return t
 }
 
 func (d *disk) tombstones(decided *decision) (t permit.Tombstones, known bool) {
@@ -87,6 +131,9 @@ func (d *disk) tombstones(decided *decision) (t permit.Tombstones, known bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	has := &d.inventory
+	if has.listed {
+		t = d.inventoriedLocked()
+	}
 	t.CleanUpTo = r.mu.machine.Progress().CleanUpTo
 	// A truncation may have lowered the limit since the decision.
 	t.CompactedBelow = min(decided.removal.Copies.TombstonesBelow, r.mu.machine.Limits().TombstonesBelow)
@@ -94,8 +141,7 @@ func (d *disk) tombstones(decided *decision) (t permit.Tombstones, known bool) {
 	case has.retained.LacksHorizons(): // The pass that sets them is due.
 		return t, false
 	case has.surveyed && has.listed:
-		t.First, _ = has.retained.FirstTombstone()
-		t.Runs = decided.facts.Readers.Postpone(has.runs, t.First, t.CompactedBelow) // They are due when the readers' time ends.
+		t.Runs = decided.facts.Readers.Postpone(t.Horizons, t.First, t.CompactedBelow) // They are due when the readers' time ends.
 		return t, true
 	}
 	hasNone := has.surveyed && has.retained.Tombstones == 0

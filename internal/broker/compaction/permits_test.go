@@ -120,7 +120,7 @@ func TestWrongClockNeitherSetsNorObeysADeleteHorizon(t *testing.T) {
 
 // compaction.K8
 func TestWrongClockStopsOnlyWhatDependsOnTime(t *testing.T) {
-	withLog(t, nil, func(t *testing.T, l *fakeLog) {
+	withLog(t, []string{distantDeadline}, func(t *testing.T, l *fakeLog) {
 		l.upgrade()
 		l.wrongClock.Store(true)
 		l.write(time.Now(), []byte("v"))

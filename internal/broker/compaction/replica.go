@@ -73,6 +73,8 @@ type Replica struct {
 		state *metadata.Partition
 		// permits is nil on a follower, and on a leader that has had nothing to permit.
 		permits *permit.Leader
+		// requests are those that clients have sent to this process. The leader also stores them in its permit.
+		requests coord.Requests
 	}
 }
 
@@ -159,6 +161,7 @@ func (r *Replica) Truncated() {
 	logEnd := r.log.Partition().LogEndOffset()
 	r.mu.Lock()
 	r.mu.machine.Truncated(logEnd)
+	r.mu.requests = r.mu.requests.Below(logEnd)
 	if d := r.local.Load(); d != nil {
 		d.truncateLocked(logEnd)
 	}

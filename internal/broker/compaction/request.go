@@ -1,13 +1,20 @@
 package compaction
 
 import (
+	"cmp"
 	"time"
 
+	"github.com/kbroker/kbroker/cleaner"
+	"github.com/kbroker/kbroker/cleaner/coord"
 	"github.com/kbroker/kbroker/internal/broker/compaction/schedule"
+	"github.com/kbroker/kbroker/protocol/private"
 )
 
 // kbroker compaction run asks every replica to compact up to the high watermark, and repeats that until all have. So the offset is only
 // a goal in memory, and each answer says what is still in the way. schedule/request.go has the rules for the work.
+//
+// The command also asks for the removal of the tombstones below that offset, which may come a day later. So the leader stores that part of
+// the request in its permit, and so it does with the offset of an erased key's tombstone.
 
 // Forced is the state of a replica that was asked to compact.
 type Forced struct {
@@ -16,6 +23,49 @@ type Forced struct {
 	// WaitsFor is empty once the offset is reached. NeedsOperator is set if waiting does not help.
 	WaitsFor      string
 	NeedsOperator bool
+}
+
+// Request handles a client's request. Once the replica is compacted that far, it waits for the removal of the tombstones that are due.
+func (r *Replica) Request(target private.CompactTarget) private.CompactProgress {
+	asked := coord.Requests{RemoveBelow: target.UpTo}
+	if target.ForErasure {
+		asked = coord.Requests{ErasedBelow: min(target.ErasedBelow, target.UpTo)}
+	}
+	if r.compacted() {
+		logEnd := r.log.Partition().LogEndOffset()
+		r.locked(func() { r.mu.requests = r.mu.requests.With(asked.Below(logEnd)) })
+	}
+	forced := r.Force(target.UpTo)
+	progress := private.CompactProgress{CleanUpTo: forced.CleanUpTo, WaitsFor: forced.WaitsFor, NeedsOperator: forced.NeedsOperator}
+	if forced.WaitsFor != "" || asked == (coord.Requests{}) {
+		return progress
+	}
+	now := time.Now()
+	stop := r.awaitRemoval(asked.RemoveBelow, now)
+	progress.WaitsFor, progress.NeedsOperator = stop.What, stop.NeedsOperator
+	if at, ok := r.permits().RemovedBy(r.permitFacts(now), asked.ErasedBelow); ok {
+		progress.RemovedByMs = at.UnixMilli()
+	}
+	return progress
+}
+
+// awaitRemoval says what is in the way until the metadata have the requests, and the tombstones below an offset are gone that may go now.
+func (r *Replica) awaitRemoval(below int64, now time.Time) schedule.Obstacle {
+	decided := r.decide(now)
+	if decided.removal.Paused {
+		return schedule.Obstacle{}
+	}
+	notYet := r.offerTombstones(&decided, now)
+	r.checkAt(now)
+	limit := min(decided.removal.TombstonesBelow, below)
+	var retained cleaner.Retained
+	r.locked(func() { retained = r.disk().inventory.retained })
+	dueAt, hasPermitted := retained.NextRemoval(coord.Limits{TombstonesBelow: limit})
+	inTier := decided.premises.tier != nil && r.leads() && compactionOf(decided.manifest).Tombstones.AnyBelow(limit)
+	if notYet || inTier || (hasPermitted && !dueAt.After(now)) || r.permits().Busy(r.permitFacts(now), below) {
+		return cmp.Or(r.stoppedBy(), schedule.Obstacle{What: "the removal of the tombstones that are due"})
+	}
+	return schedule.Obstacle{}
 }
 
 // Force has the replica, and the tier if it leads one, compacted below an offset as soon as the rules allow. It does not wait for that.
@@ -121,16 +171,22 @@ func (d *driver) stoppedBy() (stop schedule.Obstacle) {
 	return stop
 }
 
+// stoppedBy is driver.stoppedBy for the disk, and for the tier if the replica leads one.
+func (r *Replica) stoppedBy() schedule.Obstacle {
+	stop := r.disk().driver.stoppedBy()
+	if t := r.tier.Load(); stop.What == "" && t != nil && r.leads() {
+		return t.driver.stoppedBy()
+	}
+	return stop
+}
+
 func retryAfter(failure string) schedule.Obstacle {
 	return schedule.Obstacle{What: "another attempt after this error: " + failure}
 }
 
 // WaitsFor says what even a request for compaction beyond an offset would wait for, as far as that is known without I/O.
 func (r *Replica) WaitsFor() (what string, beyond int64) {
-	what = r.disk().driver.stoppedBy().What
-	if t := r.tier.Load(); what == "" && t != nil && r.leads() {
-		what = t.driver.stoppedBy().What
-	}
+	what = r.stoppedBy().What
 	if o := r.log.Partition().Offsets(); what == "" && o.LastStable < o.HighWatermark {
 		return schedule.OpenTransaction(o.LastStable).What, o.LastStable
 	}

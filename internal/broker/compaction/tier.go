@@ -133,24 +133,30 @@ func (r *Replica) requestFloor() {
 }
 
 // tombstones takes the runs for a permit from the manifest, which knows only the first and the last tombstone of each span. The store
-// is not searched for a group that stands between them, so the others stay until it has passed the last.
-func (t *tiered) tombstones() (found permit.Tombstones, known bool) {
+// is not searched for a group that stands between them, so the others stay until it has passed the last. The offset of a request does
+// divide a span, or it would never be met.
+func (t *tiered) tombstones(requests coord.Requests) (found permit.Tombstones, known bool) {
 	m := t.store.Writable()
 	if m == nil {
 		return found, false
 	}
 	c, delays := &m.Compaction, t.r.premises().delays
-	found.CleanUpTo, found.CompactedBelow = c.CleanUpTo, c.CleanUpTo
-	if len(c.Tombstones) > 0 {
-		found.First = c.Tombstones[0].First
+	found.CleanUpTo, found.CompactedBelow, found.InTier = c.CleanUpTo, c.CleanUpTo, true
+	if len(c.Tombstones) == 0 {
+		return found, true
 	}
+	found.First, found.LogBytes, found.LastPassMs = c.Tombstones[0].First, m.DataBytes(), c.Sifts[len(c.Sifts)-1].First
 	for _, span := range c.Tombstones {
-		for _, offset := range slices.Compact([]int64{span.First, span.Last}) {
+		found.Spans = append(found.Spans, coord.Span{First: span.First, End: span.Last + 1, Bytes: span.Bytes})
+		within := func(end int64) int64 { return min(max(end-1, span.First), span.Last) }
+		a, b := within(requests.RemoveBelow), within(requests.ErasedBelow)
+		for _, offset := range slices.Compact([]int64{span.First, min(a, b), max(a, b), span.Last}) {
 			if at, ok := c.ExpiresAt(offset, delays); ok {
 				found.Runs = append(found.Runs, coord.Run{End: offset + 1, DueMs: at.UnixMilli()})
 			}
 		}
 	}
+	found.Horizons = found.Runs
 	return found, true
 }
 

@@ -33,7 +33,7 @@ func different(t *metadata.Topic, partition int32, p pair, offset, bound int64) 
 			"bring an older one back", p.a, p.b, offset)}
 	switch {
 	case p.a.Compacts:
-		e.Remedy = fmt.Sprintf("run 'kbroker compaction run %s --wait', and try again", t.Name)
+		e.Remedy = fmt.Sprintf("run 'kbroker compaction run %s --wait --keep-tombstones', and try again", t.Name)
 		return e
 	case p.a.Tier || p.b.Tier:
 		e.Remedy = fmt.Sprintf("lower local.retention.ms until only the tier has the offsets below %d", bound)

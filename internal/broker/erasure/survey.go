@@ -247,7 +247,7 @@ func (l *heldLog) obstacle(topic string, below, start int64) copies.Obstacle {
 		if l.WaitsFor != "" && l.WaitsAt < upTo {
 			return "it waits for " + l.WaitsFor
 		}
-		return "wait for the next pass, which takes further writes or max.compaction.lag.ms, or run kbroker compaction run " + topic
+		return "wait for the next pass, which takes further writes or max.compaction.lag.ms, or run kbroker compaction run " + topic + " --keep-tombstones"
 	}
 	switch o := l.Obstacle; {
 	case o != nil && (l.Clean >= needs && l.Purged >= start || o.Kind == copies.KindReplica || o.Kind == copies.KindKept || l.Clean == 0):

@@ -9,7 +9,7 @@ import (
 )
 
 // Release is the version that this source is, or will become. The Makefile reads it from here.
-const Release = "0.10.0"
+const Release = "0.11.0"
 
 // commit is set by the linker, for builds in which Go does not ask git.
 var commit string

@@ -61,6 +61,9 @@ func (w *receiptWriter) end(gone string) string {
 		scope = "Except in the topics that are NOT ERASED, no copy"
 	}
 	w.line("\n%s that the cluster controls has %s.", scope, gone)
+	if w.rc.TombstoneNote != "" {
+		w.line("%s", w.rc.TombstoneNote)
+	}
 	w.line("%s\nNot covered:", w.rc.Selector.Note)
 	for _, exception := range w.rc.NotCovered {
 		w.line("  - %s", exception)

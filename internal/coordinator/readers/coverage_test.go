@@ -81,7 +81,7 @@ func TestAbandonedGroupsAreListedLast(t *testing.T) {
 	var order []int64
 	for _, r := range []private.Reader{
 		{Grade: reading.Stale}, {Grade: reading.Skipped, Offset: -1, Client: reading.Client("c", "h")}, {Grade: reading.Stale, Offset: -1},
-		{DeadlineMs: 5000}, {Grade: reading.Dormant, DeadlineMs: 1000}, {Grade: reading.Possible}, {Grade: reading.Dormant, Offset: -1},
+		{Held: true, DueMs: 5000}, {Grade: reading.Dormant}, {Grade: reading.Possible}, {Grade: reading.Dormant, Offset: -1},
 	} {
 		order = append(order, urgency(&r))
 	}

@@ -63,8 +63,8 @@ func lacksCoordinator(t *metadata.Topic, groups []string) bool {
 	return slices.ContainsFunc(t.Partitions, func(p *metadata.Partition) bool { return p.Leader < 0 })
 }
 
-// urgency orders the lists, which are cut off where they are shown. Readers that have read on come first, and then the earliest deadlines
-// and the longest holds. Groups that may be abandoned follow those, because there can be any number of them (readers.D5).
+// urgency orders the lists, which are cut off where they are shown. Readers that have read on come first, and then the longest holds.
+// Groups that may be abandoned follow those, because there can be any number of them (readers.D5).
 func urgency(r *private.Reader) int64 {
 	const afterAllTimes = math.MaxInt64 / 2
 	switch {
@@ -77,7 +77,7 @@ func urgency(r *private.Reader) int64 {
 	case r.Grade >= reading.Skipped:
 		return -int64(r.Grade)
 	}
-	return min(cmp.Or(r.DeadlineMs, r.DueMs, math.MaxInt64), afterAllTimes+1)
+	return min(cmp.Or(r.DueMs, math.MaxInt64), afterAllTimes+1)
 }
 
 // addNotes adds what only the metadata know: the clients, and the misses of offsets that have expired.

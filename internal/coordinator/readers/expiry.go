@@ -10,7 +10,7 @@ import (
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
-// MayExpire reports whether an offset that has outlived its retention may go. It stays while it holds tombstones, and until its
+// MayExpire reports whether an offset that has outlived its retention may go. It stays while the topic names its group, and until its
 // miss is in the metadata (readers.D4). The topic must be in img.
 func (t *Tracker) MayExpire(img *metadata.Image, p Position) bool {
 	if t == nil || p.Offset < 0 || !img.TracksRemovals() {
@@ -18,7 +18,7 @@ func (t *Tracker) MayExpire(img *metadata.Image, p Position) bool {
 	}
 	policy, removal := t.policy(img, p.Topic), cmp.Or(img.Removal(p.PartitionID), &metadata.Removal{})
 	p.Reading = compare(img, &p, removal)
-	if policy.keepsOffset(&p, removal) || policy.keepsOffsetAfterHold(&p, removal, time.Now().UnixMilli()) {
+	if policy.keepsOffset(&p, removal, time.Now().UnixMilli()) {
 		return false
 	}
 	miss := p.miss()
@@ -38,18 +38,13 @@ func (t *Tracker) MayExpire(img *metadata.Image, p Position) bool {
 
 // keepsOffset reports whether a hold needs an offset. Coordinators do not know of tombstones that are not compacted yet, so a named
 // group keeps its offset without any. That does not go for '*', under which no offset would ever expire.
-func (p policy) keepsOffset(at *Position, removal *metadata.Removal) bool {
-	if overrun := at.Offset < removal.Below && (p.timeout >= 0 || at.miss().Grade > reading.Possible); overrun || !p.holds(at.Group) {
+func (p policy) keepsOffset(at *Position, removal *metadata.Removal, nowMs int64) bool {
+	horizonMs, unread := coord.FirstDue(removal.Upcoming, at.Offset)
+	overrun := at.Offset < removal.Below && (p.timeout >= 0 || at.miss().Grade > reading.Possible)
+	timedOut := unread && p.timeout >= 0 && p.holdEndMs(horizonMs) <= nowMs
+	if overrun || timedOut || !p.holds(at.Group) {
 		return false
 	}
 	named := slices.DeleteFunc(slices.Clone(p.groups), func(pattern string) bool { return pattern == "*" })
-	return coord.Matches(named, at.Group) || len(coord.Above(removal.Upcoming, at.Offset)) > 0
-}
-
-// keepsOffsetAfterHold reports whether an ended hold needs an offset. A group that has been away for long would otherwise lose its
-// offset at once, and its grace period with it. The offset also waits for the removal that follows, so that the miss is recorded.
-func (p policy) keepsOffsetAfterHold(at *Position, removal *metadata.Removal, nowMs int64) bool {
-	endMs := p.graceEndMs(at.Group)
-	dueMs, unread := coord.FirstDue(removal.Upcoming, at.Offset)
-	return nowMs < endMs || (unread && dueMs < endMs)
+	return unread || coord.Matches(named, at.Group)
 }

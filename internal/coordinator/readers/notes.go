@@ -101,8 +101,7 @@ func (s *Service) notesChanged(d *metadata.Delta) {
 			continue
 		}
 		if n.Read.Stage == reading.Refused && old.Read.Stage != reading.Refused {
-			s.missLog.Warn("a client has resumed below removed tombstones and is told to start over, because "+
-				metadata.ResetClientsKey+" names it", clientFields(d.New, n)...)
+			s.missLog.Warn("a client has resumed below removed tombstones and is told to start over", clientFields(d.New, n)...)
 		}
 		if n.Miss != old.Miss && n.Miss.Grade >= reading.Skipped {
 			s.add(func(w *news) { w.skips = append(w.skips, skip{k, now.Add(claimTime)}) })

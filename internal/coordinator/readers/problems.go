@@ -8,7 +8,6 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/reading"
-	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
@@ -52,32 +51,10 @@ func (s *Service) Problems() (problems []model.Problem) {
 		warn("tombstone-reports-dropped", "broker %d had no room for further reports of missed tombstones; read its log, and make room with kbroker compaction acknowledge",
 			s.o.NodeID)
 	}
-	return slices.Concat(problems, s.trackingProblems(), s.endedHoldProblems(found))
+	return append(problems, s.trackingProblems()...)
 }
 
 // isRecent takes a time in Unix milliseconds, or 0 for never.
 func isRecent(ms int64, within time.Duration) bool {
 	return ms != 0 && time.Since(time.UnixMilli(ms)) < within
-}
-
-// endedHoldProblems names the groups that have lost their hold while they have tombstones to read.
-func (s *Service) endedHoldProblems(found []private.Reader) (problems []model.Problem) {
-	img, nowMs, named := s.o.Image(), time.Now().UnixMilli(), map[[2]string]bool{}
-	for _, r := range found {
-		t, pair := img.Topic(r.Topic), [2]string{r.Group, r.Topic}
-		if t == nil || r.DeadlineMs == 0 || named[pair] || s.policy(img, t.ID).graceEndMs(r.Group) <= nowMs {
-			continue
-		}
-		named[pair] = true
-		p := model.Problem{Code: "hold-ending", Warning: true, Check: "readers", Message: fmt.Sprintf(
-			"group %.255q is no longer in %s of %s, and has not read tombstones that can be removed from %s on; "+
-				"if that is a mistake, kbroker compaction describe %[3]s gives the command that restores the hold",
-			r.Group, metadata.HeldGroupsKey, r.Topic, time.UnixMilli(r.DeadlineMs).UTC().Format(time.RFC3339))}
-		if len(problems) == maxProblems {
-			p.Message = "more groups have lost their holds; kbroker compaction describe lists them as at risk"
-			return append(problems, p)
-		}
-		problems = append(problems, p)
-	}
-	return problems
 }

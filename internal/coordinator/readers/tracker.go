@@ -140,9 +140,9 @@ func (t *Tracker) Commit(img *metadata.Image, removal *metadata.Removal, from *P
 	}
 	c := coord.Commit{From: from.Offset, To: to, NowMs: now.UnixMilli(),
 		Graded: img.KeepsReaderNotes(), CompactedBelow: removal.CompactedBelow()}
-	if due, ok := coord.FirstDue(removal.Upcoming, from.Offset); ok && due <= c.NowMs {
-		deadline := t.policy(img, from.Topic).deadline(from, removal.Upcoming)
-		c.Late = deadline != 0 && deadline <= c.NowMs
+	if oldestMs, found := coord.FirstDue(removal.Upcoming, 0); found && from.Offset < c.CompactedBelow && oldestMs <= c.NowMs {
+		p := t.policy(img, from.Topic)
+		c.Late = !p.holds(from.Group) || (p.timeout >= 0 && p.holdEndMs(oldestMs) <= c.NowMs)
 	}
 	next := rules.Committed(compare(img, from, removal), c, removed(removal))
 	if to >= c.CompactedBelow {
@@ -193,7 +193,7 @@ func (t *Tracker) judge(topics Topics) {
 	t.judged(t.service.o.Image(), topics, func(Position, *metadata.Removal) {})
 }
 
-// describe lists the groups that have tombstones left to read or have missed some. groups is sorted, or empty for all.
+// describe lists the named groups that have tombstones left to read, and all that have missed some. groups is sorted, or empty for all.
 func (t *Tracker) describe(topics Topics, groups []string) (out []private.Reader) {
 	img, nowMs := t.service.o.Image(), time.Now().UnixMilli()
 	t.judged(img, topics, func(p Position, removal *metadata.Removal) {
@@ -210,10 +210,11 @@ func (t *Tracker) describe(topics Topics, groups []string) (out []private.Reader
 		r := private.Reader{Group: p.Group, Topic: img.TopicByID(p.Topic).Name, Partition: p.Partition, Offset: p.Offset,
 			Held: policy.holds(p.Group)}
 		if miss := p.miss(); !policy.ignores(p.Group) {
-			r.DeadlineMs, r.Grade, r.MissedMs, r.MissedFrom = policy.deadline(&p, removal.Upcoming), miss.Grade, miss.AtMs, miss.Offset
+			r.Grade, r.MissedMs, r.MissedFrom = miss.Grade, miss.AtMs, miss.Offset
 		}
-		if r.Held || r.DeadlineMs != 0 {
-			r.DueMs = due
+		if r.Held && unread {
+			// The record has only the first and the last horizon, and the group must not be promised more time than it has.
+			r.DueMs, r.DeadlineMs = due, policy.holdEndMs(removal.Upcoming[0].DueMs)
 		}
 		if r.DueMs != 0 || r.MissedMs != 0 || returned {
 			out = append(out, r)
@@ -240,6 +241,9 @@ func (t *Tracker) answer(img *metadata.Image, topics Topics, questions map[model
 	count := func(k Key, at int64) {
 		q := questions[k.PartitionID]
 		if at >= q.below || !coord.Matches(q.groups, k.Group) {
+			return
+		}
+		if p := t.policy(img, k.Topic); p.ignores(k.Group) && !p.holds(k.Group) {
 			return
 		}
 		if h, ok := slowest[k.PartitionID]; !ok || at < h.offset || at == h.offset && k.Group < h.group {

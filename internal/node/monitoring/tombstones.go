@@ -1,7 +1,6 @@
 package monitoring
 
 import (
-	"cmp"
 	"context"
 	"time"
 
@@ -14,8 +13,6 @@ import (
 var (
 	tombstoneFamily family
 
-	descTombstoneDeadline = tombstoneFamily.add("kbroker_consumer_tombstone_deadline_seconds",
-		"Time left until a group misses a tombstone of a compacted topic, unless it reads on."+lagBound, "group", "topic")
 	descMissedTombstones = tombstoneFamily.add("kbroker_consumer_missed_tombstones_partitions",
 		"Partitions in which tombstones were removed before a group had read them."+lagBound, "group", "topic")
 	descStaleGroup = tombstoneFamily.add("kbroker_consumer_stale_partitions",
@@ -43,7 +40,7 @@ func (t Tombstones) Collect(ch chan<- prometheus.Metric) {
 	defer cancel()
 	found, _ := t.Readers(ctx, &private.DescribeReadersRequest{Clients: true}) // the groups of the other shards are still worth showing
 	type pair struct{ group, topic string }
-	type summary struct{ deadlineMs, heldMs, missed, stale int64 }
+	type summary struct{ heldMs, missed, stale int64 }
 	var order []pair
 	summaries, nowMs := map[pair]summary{}, time.Now().UnixMilli()
 	for _, r := range found {
@@ -54,9 +51,6 @@ func (t Tombstones) Collect(ch chan<- prometheus.Metric) {
 		sum, known := summaries[key]
 		if !known {
 			order = append(order, key)
-		}
-		if r.DeadlineMs != 0 {
-			sum.deadlineMs = min(cmp.Or(sum.deadlineMs, r.DeadlineMs), r.DeadlineMs)
 		}
 		if r.Held && r.DueMs != 0 {
 			sum.heldMs = max(sum.heldMs, nowMs-r.DueMs)
@@ -72,9 +66,6 @@ func (t Tombstones) Collect(ch chan<- prometheus.Metric) {
 	s := scrape(ch)
 	for _, key := range order[:min(len(order), maxLagSeries)] {
 		sum, group := summaries[key], groupLabel(key.group)
-		if sum.deadlineMs != 0 {
-			s.gauge(descTombstoneDeadline, max(sum.deadlineMs-nowMs, 0)/1000, group, key.topic)
-		}
 		if sum.heldMs > 0 {
 			s.gauge(descTombstoneHold, sum.heldMs/1000, group, key.topic)
 		}

@@ -140,8 +140,6 @@ func (s *seeder) carryOver(record metadata.Record) metadata.Record {
 		return s.carryReaderNote(r)
 	case *metadata.RemovalRecord:
 		return s.carryRemoval(r)
-	case *metadata.EndedHoldsRecord:
-		return s.unlessReplaced(r.TopicID, r)
 	case *metadata.TopicTierRecord:
 		return s.unlessReplaced(r.TopicID, r)
 	case *metadata.MirrorRecord: // A copy of a cluster must not load the source unasked, and a promotion may have been lost.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker"
+	"github.com/kbroker/kbroker/internal/coordinator/readers/clients"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol"
 	"github.com/kbroker/kbroker/protocol/record"
@@ -107,6 +108,9 @@ func (s *Service) produceJob(r *Request, q *kmsg.ProduceRequest) *produceJob {
 		ImplicitAdd: q.Version >= 12, Version: q.Version, Internal: r.ClientID != nil && *r.ClientID == adminClient,
 		CheckSchemas: s.CheckSchemas, Turn: r.Turn,
 	}}
+	if r.ClientID != nil {
+		job.req.Client = clients.Client{ID: *r.ClientID, Host: r.Peer.Host}
+	}
 	job.errs = slices.Grow(job.one.err[:0], n)
 	job.req.Partitions = slices.Grow(job.one.partition[:0], n)
 	refused := s.refuseProduce(r, q)

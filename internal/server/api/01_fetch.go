@@ -33,7 +33,8 @@ func fetchAPI() API {
 			"A fetch session expires after five minutes without a request, also while the cache has room. Its client then opens a new one.",
 			"In a fetch session, a topic that was deleted or created anew gets UNKNOWN_TOPIC_ID, where Kafka gives UNKNOWN_TOPIC_OR_PARTITION " +
 				"or INCONSISTENT_TOPIC_ID.",
-			"A client in the topic's compaction.coordination.reset.clients gets OFFSET_OUT_OF_RANGE if it resumes below removed tombstones.",
+			"A restore consumer of Kafka Streams with read_committed, or a client in the topic's compaction.coordination.reset.clients, gets " +
+				"OFFSET_OUT_OF_RANGE if it resumes below removed tombstones.",
 		},
 		serve: (*Service).fetch,
 	}

@@ -29,6 +29,28 @@ func TestManySiftsAreMergedWithoutShorteningTheWait(t *testing.T) {
 	}
 }
 
+// A receipt says when a tombstone will be gone, with a margin of a tenth. Later merges must not move its time further than that.
+func TestMergesMoveTheTimeOfAKeptTombstoneByLessThanATenth(t *testing.T) {
+	for _, days := range []time.Duration{1, 7, 30} {
+		d := Delays{Grace: 15 * time.Minute, Retention: days * day.Retention, Keep: 30 * day.Retention}
+		var c Compaction
+		var promised []time.Time
+		now, oldest := time.UnixMilli(1e12), int64(0)
+		for hour := range int64(150 * 24) { // offset n is sifted in hour n
+			now, c.Tombstones = now.Add(time.Hour), Spans{{First: oldest, Last: hour, Count: 1}}
+			c = c.Sifted(hour+1, d, now)
+			at, _ := c.ExpiresAt(hour, d)
+			promised = append(promised, at.Add((d.Retention+d.Keep)/10))
+			if at, _ = c.ExpiresAt(oldest, d); at.After(promised[oldest]) {
+				t.Fatalf("with a retention of %d days, offset %d is late by %v", days, oldest, at.Sub(promised[oldest]))
+			} else if !at.Add(d.Keep).After(now) {
+				oldest++
+			}
+		}
+		require.Positive(t, oldest)
+	}
+}
+
 func TestExpiry(t *testing.T) {
 	at := time.UnixMilli(1e12)
 	c := Compaction{}.Sifted(10, day, at).Sifted(20, day, at.Add(-time.Hour)) // the second leader's clock is behind

@@ -6,16 +6,22 @@ import (
 	"time"
 )
 
-// Delays are the two times that a tombstone or a marker outlives its sift.
+// Delays are the times that a tombstone or a marker outlives its sift.
 type Delays struct {
 	// Grace is how long a replica may still serve what a sift has removed, from a replaced object or from its own disk.
 	Grace time.Duration
 	// Retention is delete.retention.ms, the time that a reader has to get from a value to its tombstone.
 	Retention time.Duration
+	// Keep is how much longer a tombstone may stay for consumers that are away. It delays nothing here.
+	Keep time.Duration
 }
 
 // after returns the time at which both delays have passed since a sift. Their sum could overflow a Duration.
 func (d Delays) after(s Sift) time.Time { return time.UnixMilli(s.Last).Add(d.Grace).Add(d.Retention) }
+
+// expiredWeight is how much coarser the times of expired sifts may be, so that they get about half of the list. If merging them were free,
+// the oldest entry would absorb one sift after another, and would never grow old.
+func (d Delays) expiredWeight() int64 { return max(1, int64(d.Keep/max(d.Retention, 1))) }
 
 // Sifted returns the state after a finished sift (T5). Every object below upTo must have been sifted with all the keys
 // from c.CleanUpTo to upTo, and must not have been replaced since (T17).
@@ -34,16 +40,17 @@ func (c Compaction) Sifted(upTo int64, d Delays, now time.Time) Compaction {
 		a, b := sifts[i], sifts[i+1]
 		sifts = slices.Replace(sifts, i, i+2, Sift{CleanUpTo: b.CleanUpTo, First: min(a.First, b.First), Last: max(a.Last, b.Last)})
 	}
-	// The time of an expired sift is only needed to say how long its tombstones have waited for a consumer group.
+	// The time of an expired sift is only needed to say how long its tombstones have stayed for readers.
 	for len(sifts) > 1 && sifts[1].CleanUpTo <= expired && !c.Tombstones.AnyBelow(sifts[0].CleanUpTo) {
 		merge(0)
 	}
 	if len(sifts) > maxSifts {
 		merge(cheapest(len(sifts)-1, func(i int) int64 {
-			if sifts[i+1].CleanUpTo <= expired { // merging these delays nothing
-				return 0
+			width := sifts[i+1].Last - sifts[i].First
+			if sifts[i+1].CleanUpTo <= expired {
+				return width / d.expiredWeight()
 			}
-			return sifts[i+1].Last - sifts[i].First
+			return width
 		}))
 	}
 	c.CleanUpTo, c.DataEnd, c.Sifts = upTo, 0, sifts

@@ -29,7 +29,8 @@ func TestAbsentReplicaBringsNoDeletedSchemaBack(t *testing.T) {
 		defer c.Close()
 		require.Equal(t, 1, c.Nodes[1].Registry().Register("kept", 1))
 		require.Equal(t, 2, c.Nodes[1].Registry().Register("gone", 2))
-		c.SetTopicConfigs(model.SchemasTopic, "segment.ms=1000", "delete.retention.ms=1000", "min.cleanable.dirty.ratio=0")
+		c.SetTopicConfigs(model.SchemasTopic, "segment.ms=1000", "delete.retention.ms=1000", "min.cleanable.dirty.ratio=0",
+			"max.compaction.lag.ms="+harness.DistantDeadline)
 		absent := c.Leader(model.SchemasTopic, 0)
 		other := c.Nodes[absent.ID%3+1].Registry()
 		require.NoError(t, absent.Stop())

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/protocol/record"
 	"github.com/kbroker/kbroker/test/internal/harness"
@@ -17,6 +18,7 @@ import (
 func (p *pair) createCompacted(flags ...string) {
 	p.Helper()
 	p.source.ExpectCommand(0, "topic create t --config cleanup.policy=compact --config delete.retention.ms=1000 --config segment.ms=1000 "+
+		"--config max.compaction.lag.ms="+harness.DistantDeadline+" "+
 		strings.Join(flags, " "))
 }
 
@@ -70,9 +72,10 @@ func TestAKeyIsErasedInTheSourceAndThenInTheCopy(t *testing.T) {
 
 		p.source.ExpectCommand(0, harness.EraseAliceIn("t", "5m"))
 		p.target.Follow(refusal, `mirror wait prod t`)
-		p.target.Follow(refusal, `compaction run t --wait`)
-		time.Sleep(2 * time.Minute) // Replaced segments stay for file.delete.delay.ms.
+		p.target.ExpectCommand(0, harness.EraseAliceIn("t", "5m"))
 		require.Empty(p, p.target.PlacesOfMarked())
+		time.Sleep(2 * time.Minute)
+		require.Equal(p, []string{"1 bob=1"}, p.target.Serves(p.target.Leader("t", 0), "t", kgo.ReadCommitted()).Records, "the tombstone needs no further write")
 		require.NotContains(p, p.target.ExpectCommand(0, "compaction describe t --erasure", "from the arrival of its tombstone"), "not known yet")
 	})
 }

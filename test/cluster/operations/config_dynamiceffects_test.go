@@ -22,7 +22,7 @@ import (
 const (
 	// Each batch of effectRig.put gets a segment of its own.
 	tinySegments   = "segment.ms=1 "
-	compactEagerly = tinySegments + "cleanup.policy=compact min.cleanable.dirty.ratio=0 "
+	compactEagerly = tinySegments + "cleanup.policy=compact min.cleanable.dirty.ratio=0 max.compaction.lag.ms=" + harness.DistantDeadline + " "
 )
 
 // topicEffects are tried as a topic config and as the broker default behind it.

@@ -29,7 +29,7 @@ func TestRemediesForAdministration(t *testing.T) {
 
 // Copies of the report about one client fill the table of a partition, which is cheaper than a thousand clients.
 func makeRoomForReportsOfMisses(s *harness.Story) {
-	s.SetTopicConfigs("state", "delete.retention.ms=5000")
+	s.SetTopicConfigs("state", "delete.retention.ms=5000", "max.compaction.lag.ms="+harness.DistantDeadline)
 	s.AppendRecords("state", "k=v")
 	first, unlisted, later := &clientCopy{id: "first"}, &clientCopy{id: "unlisted-global-consumer"}, &clientCopy{id: "later-global-consumer"}
 	resume := func(c *clientCopy) {

@@ -17,7 +17,7 @@ func TestRemediesForCompaction(t *testing.T) {
 	harness.FollowEach(t, map[string]func(*harness.Story){
 		"missed tombstones":  readAgainAfterAMiss,
 		"own offsets":        rebuildCopiesOfClients,
-		"groups at risk":     holdTombstonesForGroups,
+		"named groups":       holdTombstonesForGroups,
 		"an absent replica":  stopWaitingForAReplica,
 		"a rebuilt replica":  removeTheOldLogOfARebuiltReplica,
 		"differing defaults": setThePolicyOfTheTopic,
@@ -29,7 +29,7 @@ func asWorld(s *harness.Story) *harness.World { return &harness.World{T: s.T, Ne
 
 // deleteBehind has each group read a key of the topic state, and then deletes the key.
 func deleteBehind(s *harness.Story, groups ...string) (tables []*harness.TableCopy) {
-	s.SetTopicConfigs("state", "delete.retention.ms=30000")
+	s.SetTopicConfigs("state", "delete.retention.ms=30000", "max.compaction.lag.ms="+harness.DistantDeadline)
 	s.AppendRecords("state", "k=v")
 	for _, group := range groups {
 		table := &harness.TableCopy{Group: group, Topic: "state"}
@@ -61,7 +61,7 @@ func readAgainAfterAMiss(s *harness.Story) {
 	harness.FollowAdvice(s.T, s.MustRun, "rebuilt", "has missed tombstones")
 	tables[0].Values = nil
 	requireCatchesUp(s, tables[0])
-	s.ExpectHealthyWithout("tombstones-missed", "hold-ending", "tombstones-wait-for-replica")
+	s.ExpectHealthyWithout("tombstones-missed", "tombstones-wait-for-replica")
 }
 
 // clientCopy is a copy of the topic state whose client keeps its own offset.
@@ -93,7 +93,7 @@ func (c *clientCopy) catchUp(s *harness.Story) error {
 }
 
 func rebuildCopiesOfClients(s *harness.Story) {
-	s.SetTopicConfigs("state", "delete.retention.ms=5000", "compaction.coordination.reset.clients=named")
+	s.SetTopicConfigs("state", "delete.retention.ms=5000", "max.compaction.lag.ms="+harness.DistantDeadline, "compaction.coordination.reset.clients=named")
 	s.AppendRecords("state", "k=v")
 	indexer, viewer, named := &clientCopy{id: "indexer"}, &clientCopy{id: "viewer"}, &clientCopy{id: "named"}
 	for _, c := range []*clientCopy{indexer, viewer, named} {
@@ -119,18 +119,13 @@ func rebuildCopiesOfClients(s *harness.Story) {
 	}
 	s.SetTopicConfigs("state", "compaction.coordination.ignored.readers=viewer")
 	time.Sleep(5 * time.Second)
-	s.ExpectHealthyWithout("tombstones-missed", "hold-ending", "tombstones-wait-for-replica")
+	s.ExpectHealthyWithout("tombstones-missed", "tombstones-wait-for-replica")
 	require.NotContains(s, s.MustRun("compaction describe state"), "resumed")
 }
 
 func holdTombstonesForGroups(s *harness.Story) {
-	s.SetTopicConfigs("state", "compaction.coordination.group.timeout.ms=1000")
+	s.SetTopicConfigs("state", "compaction.coordination.groups=slow,abandoned")
 	tables := deleteBehind(s, "slow", "abandoned")
-	time.Sleep(15 * time.Second)
-	for _, table := range tables {
-		harness.FollowAdvice(s.T, s.MustRun, table.Group, "make the removal wait for it")
-	}
-	harness.FollowAdvice(s.T, s.MustRun, "slow", "lift the limit")
 	time.Sleep(time.Minute)
 	requireCatchesUp(s, tables[0])
 	require.True(s, s.HasTombstone("state"))

@@ -37,7 +37,7 @@ func TestRemediesForALostSegmentOfAnOnlyReplica(t *testing.T) {
 	const file = "/data/table-0/00000000000000000000.log"
 	harness.FollowEach(t, map[string]func(*harness.Story){"put a copy back": func(s *harness.Story) {
 		s.MustRun("topic create table --partitions 1 --replication-factor 1 --config cleanup.policy=compact --config segment.ms=1000 " +
-			"--config delete.retention.ms=1000 --config min.cleanable.dirty.ratio=0.01")
+			"--config delete.retention.ms=1000 --config min.cleanable.dirty.ratio=0.01 --config max.compaction.lag.ms=" + harness.DistantDeadline)
 		s.MustRun("reassign start table:0=4")
 		s.AppendRecords("table", "gone=1", "kept=1")
 		outdated, err := vfs.ReadFile(s.Nodes[4].Disk, file)
@@ -213,7 +213,8 @@ func TestRemediesForABackupThatWasCopiedOverATieredLog(t *testing.T) {
 // the copy, so the log is as long as before.
 func copyBackupOverNewerFiles(s *harness.Story, flags string, excluded ...string) (backup vfs.FS) {
 	s.MustRun("topic create table --partitions 1 --replication-factor 3 --config cleanup.policy=compact --config segment.ms=1000 " +
-		"--config delete.retention.ms=1000 --config min.cleanable.dirty.ratio=0.01 " + flags)
+		"--config delete.retention.ms=1000 --config min.cleanable.dirty.ratio=0.01 --config max.compaction.lag.ms=" +
+		harness.DistantDeadline + " " + flags)
 	s.MustRun("reassign start table:0=4,1,2")
 	s.AppendRecords("table", "gone=1", "kept=1")
 	s.WhileStopped(4, func(vfs.FS) { backup = s.Nodes[4].Disk.CrashClone(1, 100) })

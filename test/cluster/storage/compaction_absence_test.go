@@ -121,6 +121,7 @@ func TestWhateverHappensToAReplicaMeanwhile(t *testing.T) {
 					"log.dirs=/data,/more", "metadata.log.dir=/meta"}, harness.RareHeartbeats...)...)
 				defer c.Close()
 				c.Compacted("t")
+				c.SetTopicConfigs("t", "max.compaction.lag.ms="+harness.DistantDeadline)
 				s := &harness.CompactedTopic{Cluster: c, Values: map[string]string{}}
 				s.Assign(1, 2, 3)
 				write(s, "a=1", "b=1", "c=1", "d=1")

@@ -44,8 +44,8 @@ func TestAdviceForMissedTombstonesWorksForShareGroups(t *testing.T) {
 	})
 }
 
-// Three groups read k=v and stop, and then k is deleted. Each timer of compaction and of offsets has its default. The test does
-// what the commands advise.
+// Three groups read k=v and stop, and then k is deleted. Each timer of compaction and of offsets has its default. One topic has no
+// setting, and two have a deadline, of which one names its group. The test does what the commands advise.
 func TestAbsentConsumer(t *testing.T) {
 	long.Search(t)
 	t.Parallel()
@@ -66,30 +66,28 @@ func TestAbsentConsumer(t *testing.T) {
 			return found[0]
 		}
 		const compacted, tombstoneAt = " --config cleanup.policy=compact --config segment.bytes=1048576", int64(4)
-		run("topic create customers --config compaction.coordination.groups=search-*" + compacted)
-		run("topic create prices stock" + compacted)
-		held, warned := &harness.TableCopy{Group: "search-1", Topic: "customers"}, &harness.TableCopy{Group: "billing", Topic: "prices"}
+		const deadline = " --config max.compaction.lag.ms=86400000"
+		run("topic create customers --config compaction.coordination.groups=search-*" + compacted + deadline)
+		run("topic create prices" + compacted)
+		run("topic create stock" + compacted + deadline)
+		held, unnamed := &harness.TableCopy{Group: "search-1", Topic: "customers"}, &harness.TableCopy{Group: "billing", Topic: "prices"}
 		ignored := &harness.TableCopy{Group: "shop", Topic: "stock"}
-		for _, c := range []*harness.TableCopy{held, warned, ignored} {
+		for _, c := range []*harness.TableCopy{held, unnamed, ignored} {
 			writeAndRoll(w, c.Topic, "k=v")
 			require.Equal(w, "v", c.CatchUp(w))
 			writeAndRoll(w, c.Topic, "k")
 		}
 
-		time.Sleep(20 * time.Hour)
-		require.InDelta(w, 4, time.Until(partition("stock").Unread.Readers[0].Deadline.Time).Hours(), 0.1)
-		harness.FollowAdvice(w.T, run, "billing", "Group billing will miss tombstones in prices-0")
-
-		time.Sleep(6 * time.Hour)
+		time.Sleep(26 * time.Hour)
 		out := run("compaction describe")
 		require.Regexp(w, `customers-0 .* groups `, out)
-		require.Contains(w, out, "Tombstones in prices-0 are kept until group billing has read them")
+		require.Regexp(w, `prices-0 .* for readers until `, out)
 		require.Contains(w, out, "Group shop has missed tombstones in stock-0")
 		require.Zero(w, partition("customers").SafeFrom)
 		require.Equal(w, tombstoneAt+1, partition("stock").SafeFrom)
 		require.Empty(w, held.CatchUp(w))
-		require.Empty(w, warned.CatchUp(w))
-		require.Equal(w, "v", ignored.CatchUp(w), "a group that nobody waits for keeps the deleted key")
+		require.Empty(w, unnamed.CatchUp(w))
+		require.Equal(w, "v", ignored.CatchUp(w), "a group that a deadline overtakes keeps the deleted key")
 
 		w.Restart()
 		harness.FollowAdvice(w.T, run, "shop", "Group shop has missed tombstones in stock-0")
@@ -98,7 +96,7 @@ func TestAbsentConsumer(t *testing.T) {
 		require.Empty(w, (&harness.TableCopy{Group: "newcomer", Topic: "stock"}).CatchUp(w))
 
 		time.Sleep(10 * time.Minute)
-		for _, topic := range []string{"customers", "prices", "stock"} {
+		for _, topic := range []string{"customers", "stock"} {
 			p := partition(topic)
 			require.Empty(w, p.Unread.Readers, topic)
 			require.Equal(w, tombstoneAt+1, p.SafeFrom, topic)

@@ -97,7 +97,7 @@ func TestReaderWithItsOwnOffsetIsReportedButAFirstReadIsNot(t *testing.T) {
 		r.ExpectCommand(0, "compaction describe t", "kbroker compaction acknowledge t --client away")
 		r.ExpectCommand(2, "compaction acknowledge t", "--all")
 		r.ExpectCommand(0, "compaction acknowledge t --client away", "acknowledged 1 report")
-		r.ExpectHealthyWithout("tombstones-missed", "hold-ending", "tombstones-wait-for-replica")
+		r.ExpectHealthyWithout("tombstones-missed", "tombstones-wait-for-replica")
 		r.requireReports()
 	})
 }
@@ -132,7 +132,7 @@ func TestBrowsingGivesOneNoticeButAResumeAfterARestartIsReported(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		time.Sleep(untilCompacted)
-		r.ExpectHealthyWithout("tombstones-missed", "hold-ending", "tombstones-wait-for-replica")
+		r.ExpectHealthyWithout("tombstones-missed", "tombstones-wait-for-replica")
 		require.Zero(r, r.ScrapeAll()["compaction_stale_clients t"])
 		require.Equal(r, 1, strings.Count(r.ExpectCommand(0, "compaction describe t", "Browsing a topic does that"), "ui-"))
 

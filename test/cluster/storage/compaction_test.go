@@ -32,6 +32,7 @@ func TestDeletedKeysStayDeleted(t *testing.T) {
 		c := harness.NewCluster(t, []string{harness.Combined, harness.Combined, harness.Combined}, append(harness.RareHeartbeats, "log.cleaner.delete.retention.ms=600000")...)
 		defer c.Close()
 		c.Compacted("t")
+		c.SetTopicConfigs("t", "max.compaction.lag.ms="+harness.DistantDeadline)
 		c.Write("t", "a=1", "b=1", "c=1")
 		c.AwaitInSync()
 		away := c.Follower("t")
@@ -53,7 +54,7 @@ func TestDeletedKeysStayDeleted(t *testing.T) {
 	})
 }
 
-// The four faults that removal by the clock leads to, with all retention at its defaults: a replica that is away for three days has the
+// The four faults that removal by the clock leads to, with all retention at its defaults and a distant deadline: a replica that is away for three days has the
 // value of a deleted key, and data of three transactions whose ends it has not seen.
 func TestAbsentReplicaComesBackRight(t *testing.T) { absentReplica(t, false) }
 
@@ -77,7 +78,9 @@ func absentReplica(t *testing.T, tiered bool) {
 		defer c.Close()
 		topics := []string{"deleted", "aborted", "committed", "stuck"}
 		for _, name := range topics {
-			if c.Compacted(name); tiered {
+			c.Compacted(name)
+			c.SetTopicConfigs(name, "max.compaction.lag.ms="+harness.DistantDeadline)
+			if tiered {
 				c.SetTopicConfigs(name, "remote.storage.enable=true")
 			}
 		}

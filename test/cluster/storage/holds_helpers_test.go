@@ -97,7 +97,7 @@ func (r *holdRig) requireReaders(want ...string) {
 			case g.MissedMs != 0:
 				got = append(got, fmt.Sprint(g.Group, " missed from ", g.MissedFrom))
 			case g.DeadlineMs != 0:
-				got = append(got, g.Group+" at risk")
+				got = append(got, g.Group+" holds for a time")
 			case g.Held:
 				got = append(got, g.Group+" holds")
 			}

@@ -62,13 +62,10 @@ func TestHoldEnds(t *testing.T) {
 		},
 		"it is no longer named": func(r *holdRig) {
 			r.SetTopicConfigs("t", "compaction.coordination.groups=other")
-			time.Sleep(25 * time.Second)
-			r.requireLog("1 b=1, 2 a, 3 z=1")
-			time.Sleep(5 * time.Second)
 		},
 		"the brokers' timeout passes": func(r *holdRig) {
 			r.Configure(kmsg.ConfigResourceTypeBroker, "", "compaction.coordination.group.timeout.ms=30000")
-			r.requireReaders("held at risk")
+			r.requireReaders("held holds for a time")
 			r.requireLog("1 b=1, 2 a, 3 z=1")
 			time.Sleep(30 * time.Second)
 			r.requireReaders("held missed from 2")
@@ -88,58 +85,18 @@ func TestHoldEnds(t *testing.T) {
 	}
 }
 
-// G14. The group has been away for longer than its offsets would be kept without the hold.
-func TestHoldThatAToolDropsHasAGracePeriod(t *testing.T) {
-	withHolds(t, 2, func(r *holdRig) {
-		replaceConfigs := func() {
-			answers, err := r.Adm.AlterTopicConfigsState(r.Context(), []kadm.AlterConfig{
-				{Name: "cleanup.policy", Value: new("compact")}, {Name: "delete.retention.ms", Value: new("90000")}}, "t")
-			require.NoError(r, err)
-			require.NoError(r, answers[0].Err)
-		}
-		requireGrace := func() {
-			time.Sleep(untilRemoved)
-			r.requireLog("1 b=1, 2 a, 3 z=1")
-			r.requireReaders("held at risk")
-			r.ExpectFinding(0, "hold-ending", `group "held"`, "compaction.coordination.groups of t")
-			require.Positive(r, r.ScrapeAll()["consumer_tombstone_deadline_seconds held t"])
-		}
-		r.PutAndWait(0, "a=1", "b=1")
-		r.commit("held", 2)
-		r.commit("held and current", 4)
-		r.PutAndWait(time.Minute, "a", "z=1")
-		replaceConfigs()
-		r.crash(r.Leader("t", 0))
-		requireGrace()
-
-		r.Configure(kmsg.ConfigResourceTypeBroker, "", "compaction.coordination.groups=held")
-		replaceConfigs()
-		time.Sleep(time.Minute)
-		r.requireReaders("held holds")
-		r.ExpectHealthyWithout("tombstones-missed", "hold-ending", "tombstones-wait-for-replica")
-		require.Regexp(r, `compaction.coordination.groups +held +dynamic default broker`, r.ExpectCommand(0, "config describe topic t"))
-
-		r.ExpectCommand(0, "config alter broker default --delete compaction.coordination.groups")
-		requireGrace()
-		time.Sleep(time.Minute)
-		r.requireLog("1 b=1, 3 z=1")
-		r.requireReaders("held missed from 2")
-	}, "offsets.topic.replication.factor=2", "offsets.retention.minutes=1", "offsets.retention.check.interval.ms=10000")
-}
-
 // readers.D3
-func TestHoldlessGroupIsWarnedAndItsMissIsRecorded(t *testing.T) {
+func TestMissOfAGroupWithoutAHoldIsRecorded(t *testing.T) {
 	withHolds(t, 1, func(r *holdRig) {
 		r.PutAndWait(0, "a=1", "b=1")
 		r.commit("away", 2)
 		r.commit("unread", 0)
 		r.PutAndWait(0, "a", "c=1")
 		r.commit("current", 3)
-		r.requireReaders("away at risk")
-		require.InDelta(r, 27, r.ScrapeAll()["consumer_tombstone_deadline_seconds away t"], 2)
+		r.requireReaders()
 		time.Sleep(15 * time.Second)
 		r.commit("began late", 2)
-		r.requireReaders("away at risk")
+		r.requireReaders()
 		time.Sleep(15 * time.Second)
 		r.requireLog("1 b=1, 3 c=1")
 		lines := r.logs.FilterMessageSnippet("a group has missed tombstones").All()
@@ -320,7 +277,7 @@ func TestHoldAppliesToTheTier(t *testing.T) {
 		r.commit("away", 2)
 		r.PutAndWait(2*time.Minute, "a", "c=1")
 		r.RequireEverywhere("1 b=1, 2 a, 3 c=1")
-		r.requireReaders("held holds", "away at risk")
+		r.requireReaders("held holds")
 		r.commit("held", 3)
 		r.RequireEverywhere("1 b=1, 3 c=1")
 		r.requireReaders("away missed from 2")

@@ -136,7 +136,8 @@ func TestReplicaThatIsAwayForTooLong(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := harness.NewCluster(t, []string{harness.Combined, harness.Combined, harness.Combined},
-			append(harness.RareHeartbeats, "log.cleaner.delete.retention.ms=600000", "compaction.coordination.replica.timeout.ms=7200000")...)
+			append(harness.RareHeartbeats, "log.cleaner.delete.retention.ms=600000", "compaction.coordination.replica.timeout.ms=7200000",
+				"log.cleaner.max.compaction.lag.ms="+harness.DistantDeadline)...)
 		defer c.Close()
 		c.Compacted("t")
 		c.Write("t", "a=1", "b=1", "c=1")

@@ -81,7 +81,7 @@ func TestRestoreInPlaceLosesNeitherHistoryWithoutEpochsToTellThemApart(t *testin
 				topics := forkedTopics()
 				for _, f := range topics {
 					original.CreateTiered(f.name(), c.replicas, harness.UploadSoon, harness.DropSoon, "min.insync.replicas=1", "cleanup.policy="+f.policy,
-						"delete.retention.ms=1000", "segment.ms=1000", "min.cleanable.dirty.ratio=0.01")
+						"delete.retention.ms=1000", "segment.ms=1000", "min.cleanable.dirty.ratio=0.01", "max.compaction.lag.ms="+harness.DistantDeadline)
 					original.AppendRecords(f.name(), "old=0")
 				}
 				time.Sleep(5 * time.Second)
@@ -142,7 +142,7 @@ func TestRestoreInPlaceSeesAConflictInAGapOfTheLog(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			harness.RunStory(t, func(t *testing.T, original *harness.Story) {
 				original.CreateTopic("t", 1, 3)
-				original.SetTopicConfigs("t", "cleanup.policy=compact", "delete.retention.ms=1000")
+				original.SetTopicConfigs("t", "cleanup.policy=compact", "delete.retention.ms=1000", "max.compaction.lag.ms="+harness.DistantDeadline)
 				original.AppendInBatchesOfOne("t", "kept=0", "old=0")
 				s := original.BackUp()
 				defer s.Close()

@@ -273,7 +273,7 @@ func TestReplicaThatIsMovedInAConflictKeepsItsRecords(t *testing.T) {
 func TestReplicasInAConflictIgnoreTheCompactionOfTheTier(t *testing.T) {
 	harness.RunStory(t, func(t *testing.T, original *harness.Story) {
 		original.CreateTiered("t", 1, harness.UploadSoon, "min.insync.replicas=1", "cleanup.policy=compact", "delete.retention.ms=1000",
-			"min.cleanable.dirty.ratio=0.01", "segment.ms=1000")
+			"min.cleanable.dirty.ratio=0.01", "segment.ms=1000", "max.compaction.lag.ms="+harness.DistantDeadline)
 		original.MustRun("reassign start t:0=1")
 		s := original.BackUp()
 		defer s.Close()

@@ -22,7 +22,7 @@ import (
 func fillEventsAndState(c *harness.Cluster, replicas int16) (early []*manifest.Manifest) {
 	c.CreateTiered("events", replicas, harness.UploadSoon, harness.DropSoon, "unclean.leader.election.enable=true")
 	c.CreateTiered("state", replicas, harness.UploadSoon, harness.DropSoon, "unclean.leader.election.enable=true", "cleanup.policy=compact",
-		"delete.retention.ms=1000", "segment.ms=1000", "min.cleanable.dirty.ratio=0")
+		"delete.retention.ms=1000", "segment.ms=1000", "min.cleanable.dirty.ratio=0", "max.compaction.lag.ms="+harness.DistantDeadline)
 	early = slices.Concat(c.UploadEach("events", "a=1"), c.UploadEach("state", "gone=1"))
 	before := c.Bucket.Clone()
 	c.UploadEach("events", "b=2", "c=3")

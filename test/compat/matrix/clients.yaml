@@ -325,7 +325,7 @@
   about: Kafka Streams 4.4.0 with a state directory that has missed a tombstone
   runner: streams state
   config:
-    compaction.coordination.reset.clients: named-*-restore-consumer,named-*-global-consumer
+    compaction.coordination.reset.clients: named-*-global-consumer
     log.cleaner.backoff.ms: "200"
     log.cleaner.max.compaction.lag.ms: "500"
     log.cleaner.delete.retention.ms: "1000"

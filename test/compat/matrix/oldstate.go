@@ -14,8 +14,9 @@ func streamsLibs(ctx context.Context, _ client, _ io.Writer) (string, error) {
 	return kafka.InstallStreams(ctx, kafka.DefaultVersion)
 }
 
-// runOldState lets Kafka Streams return with a state directory that has missed a tombstone. The broker resets the applications
-// whose ids begin with "named". The other one shows that the key would stay without that.
+// runOldState lets Kafka Streams return with a state directory that has missed a tombstone. The broker resets a KTable with
+// exactly-once by itself, and the global tables of the applications whose ids begin with "named". The last one shows that the key would stay
+// without that.
 func runOldState(ctx context.Context, j *job) ([]result, error) {
 	libs, err := streamsLibs(ctx, j.client, j.log)
 	if err != nil {
@@ -38,8 +39,8 @@ func runOldState(ctx context.Context, j *job) ([]result, error) {
 		}
 	}
 	return runChecks(ctx, j, []check{
-		{"a KTable with exactly-once is rebuilt", expect("named-table", "KTable", "{a=1, b=1, c=1}")},
+		{"a KTable with exactly-once is rebuilt", expect("table", "KTable", "{a=1, b=1, c=1}")},
 		{"a GlobalKTable is rebuilt", expect("named-global", "GlobalKTable", "after a restart: {a=1, b=1, c=1}")},
-		{"an application that is not named keeps the key", expect("other", "KTable", "{a=1, b=1, c=1, deleted=1}")},
+		{"an application that is not named keeps the key", expect("other", "GlobalKTable", "{a=1, b=1, c=1, deleted=1}")},
 	}), nil
 }

@@ -384,20 +384,6 @@ tests:
         eval_time: 390m
         exp_samples: [{labels: '{job="bad"}', value: 1}]
 
-  - name: KbrokerGroupWillMissTombstones
-    interval: 1m
-    input_series:
-      - {series: 'kbroker_consumer_tombstone_deadline_seconds{job="bad",group="g",topic="t",instance="a"}', values: 45000-60x90}
-      - {series: 'kbroker_consumer_tombstone_deadline_seconds{job="bad",group="g",topic="t",instance="b"}', values: 86400-60x90}
-      - {series: 'kbroker_consumer_tombstone_deadline_seconds{job="good",group="slow",topic="t"}', values: 86400-60x90}
-      - {series: 'kbroker_consumer_tombstone_deadline_seconds{job="good",group="back",topic="t"}', values: 45000-60x70 stale}
-      - {series: 'kbroker_consumer_missed_tombstones_partitions{job="good",group="abandoned",topic="t"}', values: 1x90}
-      - {series: 'kbroker_consumer_tombstone_deadline_seconds{job="good",group="abandoned",topic="t"}', values: 1x90}
-    promql_expr_test:
-      - expr: count by (job) (ALERTS{alertname="KbrokerGroupWillMissTombstones", alertstate="firing"})
-        eval_time: 75m
-        exp_samples: [{labels: '{job="bad"}', value: 1}]
-
   - name: KbrokerGroupMissedTombstones
     interval: 1m
     input_series:

@@ -12,6 +12,9 @@ import (
 	"github.com/kbroker/kbroker/partition/seglog"
 )
 
+// DistantDeadline is a max.compaction.lag.ms of one year. It causes no pass, but tombstones then go as soon as no replica needs them.
+const DistantDeadline = "31536000000"
+
 // Compacted makes a topic of one partition on three nodes whose segments end after a minute.
 func (c *Cluster) Compacted(topic string) {
 	c.Helper()

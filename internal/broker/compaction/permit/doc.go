@@ -11,11 +11,13 @@
 //
 // If each replica went by its clock alone, it would remove the tombstone at 90 too, and the group would keep that key for ever.
 //
-// A topic that names no group needs permits as well, but no question. A group at offset 50 does not stop the permit below 64 then, but
-// its coordinator sees the record, and reports that the group has missed a tombstone.
+// coord.Keep says which tombstones are up for a permit, and which groups count. In the first days after a delete horizon those are all
+// groups, and later only the named ones. A group at offset 50 that no longer counts does not stop the permit below 64, but its coordinator
+// sees the record, and reports that the group has missed a tombstone.
 //
 //	facts.go     what a decision depends on
 //	decide.go    which tombstones are due, and the record that permits their removal; pure
+//	stay.go      why the oldest tombstone is still there, for people; pure
 //	leader.go    what one leader remembers between its decisions
 //	issuer.go    the requests to the coordinators and the controller, for all partitions of a broker
 //	search.go    a limit or a group that stands between two tombstones of one pass

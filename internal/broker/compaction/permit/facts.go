@@ -1,7 +1,7 @@
 package permit
 
 import (
-	"slices"
+	"math"
 	"time"
 
 	"github.com/kbroker/kbroker/cleaner/coord"
@@ -29,15 +29,54 @@ func Below(record *metadata.Removal, log *partition.Partition) int64 {
 	return coord.GroupRules{}.Released(record.Below, epochEnd)
 }
 
-// Tombstones describes the compacted part of a leader's log, or of its tier.
+// Requests returns the requests in a record, which may be nil, as far as they apply to a log (G8). It takes the log's lock.
+func Requests(record *metadata.Removal, log *partition.Partition) coord.Requests {
+	if record == nil || requestsIn(record) == (coord.Requests{}) {
+		return coord.Requests{}
+	}
+	_, epochEnd := log.EpochEnd(record.LeaderEpoch)
+	return requestsIn(record).Below(coord.GroupRules{}.Released(log.LogEndOffset(), epochEnd))
+}
+
+func requestsIn(record *metadata.Removal) coord.Requests {
+	return coord.Requests{RemoveBelow: record.RemoveBelow, ErasedBelow: record.ErasedBelow}
+}
+
+// Tombstones describes the compacted part of a log, or of its tier.
 type Tombstones struct {
-	// Runs are ranges of tombstones that become due together. No tombstone lies below First.
-	Runs  []coord.Run
-	First int64
+	// Horizons are ranges of tombstones with their delete horizons. Runs are the same ranges with the ends of their readers' time, where
+	// that is later. No tombstone lies below First.
+	Horizons, Runs []coord.Run
+	First          int64
+	// Spans have their sizes, and LogBytes is that of the whole log. InTier is set if they describe a tier.
+	Spans    []coord.Span
+	LogBytes int64
+	InTier   bool
 	// CleanUpTo is the end of that part. Below CompactedBelow, every copy of the partition is compacted.
 	CleanUpTo, CompactedBelow int64
 	// LastData is the offset from which a tombstone waits for the next record.
 	LastData int64
+	// LastPassMs and Requests are those of coord.KeepFacts.
+	LastPassMs int64
+	Requests   coord.Requests
+}
+
+// KeepFacts returns what coord.Keep needs to know of the tombstones from an offset on.
+func (t *Tombstones) KeepFacts(cfg *config.Topic, from int64) *coord.KeepFacts {
+	return &coord.KeepFacts{
+		Runs: t.Horizons, Spans: t.Spans, From: from, WholeSpans: t.InTier,
+		RoomBytes:  coord.Room(int64(cfg.SegmentBytes), t.LogBytes),
+		LastPassMs: t.LastPassMs, Requests: t.Requests,
+		RetentionMs: cfg.DeleteRetention.Milliseconds(), HasMaxLag: cfg.MaxCompactionLag < math.MaxInt64,
+		NamesGroups: len(cfg.HeldGroups) > 0, TimeoutMs: timeoutMs(cfg.HoldTimeout),
+	}
+}
+
+func timeoutMs(timeout time.Duration) int64 {
+	if timeout < 0 {
+		return -1
+	}
+	return timeout.Milliseconds()
 }
 
 // limit returns the offset below which only time and the groups keep a tombstone. Above CompactedBelow, a group that begins after the
@@ -46,9 +85,10 @@ func (t *Tombstones) limit() int64 { return min(t.CompactedBelow, t.LastData) }
 
 // Facts are what a decision takes from the metadata, the log and the clock.
 type Facts struct {
-	now        time.Time
-	config     *config.Topic
-	endedHolds []metadata.EndedHold
+	now    time.Time
+	config *config.Topic
+	// keepsRequests is set if a permit can store the requests of clients.
+	keepsRequests bool
 	// recorded is the partition's permit in the metadata, or nil. permitted is how far it applies to this log.
 	recorded  *metadata.Removal
 	permitted int64
@@ -68,7 +108,7 @@ func Gather(img *metadata.Image, id model.PartitionID, log *partition.Partition,
 		untracked = recorded.LeaderEpoch == model.NoEpoch
 	}
 	return &Facts{
-		now: now, config: log.Config(), endedHolds: img.EndedHolds(id.Topic),
+		now: now, config: log.Config(), keepsRequests: img.KeepsRemovalRequests(),
 		recorded: recorded, permitted: Below(recorded, log), untracked: untracked,
 		logStart: log.LogStartOffset(), interval: interval,
 	}
@@ -81,26 +121,6 @@ func (f *Facts) NeedLeader(t *Tombstones) bool {
 
 // floor returns the offset below which nothing is left to decide. Retention and DeleteRecords do not wait for groups.
 func (f *Facts) floor() int64 { return max(f.permitted, f.logStart) }
-
-// heldGroups returns the patterns of the groups to wait for. One that was taken out of the config counts for another
-// delete.retention.ms. Otherwise a tool that drops the config by mistake would remove all held tombstones within seconds (G14).
-func (f *Facts) heldGroups() []string {
-	patterns := slices.Clip(f.config.HeldGroups)
-	for _, h := range f.endedHolds {
-		if h.GraceEnd(f.config.DeleteRetention).After(f.now) {
-			patterns = append(patterns, h.Pattern)
-		}
-	}
-	return patterns
-}
-
-// graceEnd returns when heldGroups loses its next pattern, or zero.
-func (f *Facts) graceEnd() (first time.Time) {
-	for _, h := range f.endedHolds {
-		first = f.sooner(first, h.GraceEnd(f.config.DeleteRetention))
-	}
-	return first
-}
 
 // sooner returns the earlier of two times in the future. next is zero if there is none yet, and at does not count if it has come.
 func (f *Facts) sooner(next, at time.Time) time.Time {

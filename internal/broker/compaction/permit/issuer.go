@@ -59,9 +59,10 @@ type Issuer struct {
 type attempt struct {
 	leader *Leader
 	facts  *Facts
-	// below is the offset to permit. inquiry, if it is not nil, may raise it.
+	// below is the offset to permit. inquiry, if it is not nil, may raise it. groups are the patterns of the groups that it is about.
 	below   int64
 	inquiry *coord.Inquiry
+	groups  []string
 	written bool
 	err     error
 }
@@ -106,7 +107,7 @@ func (s *Issuer) issue(ctx context.Context, batch []*Leader) {
 			continue
 		}
 		a := &attempt{leader: l, facts: l.replica.Facts(img, time.Now())}
-		a.below, a.inquiry = l.begin(a.facts, len(requests), isNewest)
+		a.below, a.inquiry, a.groups = l.begin(a.facts, len(requests), isNewest)
 		if a.inquiry == nil {
 			free = append(free, a)
 		} else {
@@ -154,8 +155,8 @@ func coordinatorRequests(img *metadata.Image) map[int32]*private.GroupHoldsReque
 func questionsOf(batch []*attempt) (questions []private.HoldQuestion) {
 	for _, a := range batch {
 		id := a.leader.replica.ID()
-		if len(questions) == 0 || questions[len(questions)-1].TopicID != id.Topic {
-			questions = append(questions, private.HoldQuestion{TopicID: id.Topic, Groups: a.facts.heldGroups()})
+		if n := len(questions); n == 0 || questions[n-1].TopicID != id.Topic || !slices.Equal(questions[n-1].Groups, a.groups) {
+			questions = append(questions, private.HoldQuestion{TopicID: id.Topic, Groups: a.groups})
 		}
 		q := &questions[len(questions)-1]
 		q.Partitions = append(q.Partitions, private.HoldOffset{Partition: id.Partition, LeaderEpoch: a.leader.epoch, Offset: a.inquiry.Question()})
@@ -199,6 +200,7 @@ func (s *Issuer) write(ctx context.Context, img *metadata.Image, batch []*attemp
 		req.Partitions = append(req.Partitions, private.TombstoneRelease{
 			TopicID: id.Topic, Partition: id.Partition, LeaderEpoch: next.LeaderEpoch, Basis: img.ReleaseBasis(topic, s.o.NodeID),
 			Below: next.Below, ReleasedMs: next.ReleasedMs, ExposedMs: next.ExposedMs, Upcoming: next.Upcoming,
+			RemoveBelow: next.RemoveBelow, ErasedBelow: next.ErasedBelow,
 		})
 	}
 	codes, failure := s.forward(ctx, req)

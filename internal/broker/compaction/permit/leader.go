@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	// minRetry and maxRetry bound the pause after a coordinator or the controller could not be asked.
+	// minRetry and maxRetry bound the pause after a coordinator or the controller could not be asked. The topic's interval bounds it too,
+	// because a hold that has ended meanwhile needs no answer.
 	minRetry = time.Second
 	maxRetry = time.Minute
 )
@@ -47,8 +48,8 @@ type Leader struct {
 	// every second would otherwise cause a permit every second, and each permit costs a pass on every replica.
 	held  bool
 	askAt time.Time
-	// graceEnd is that of the last Offer's facts.
-	graceEnd time.Time
+	// onlyNamed is set if that question was not about all groups.
+	onlyNamed bool
 
 	// queued is set while the Issuer has the partition.
 	queued bool
@@ -56,10 +57,11 @@ type Leader struct {
 	// would write its permit again. So it waits for the new one, but no longer than awaitUntil.
 	replaced   *metadata.Removal
 	awaitUntil time.Time
-	// failures counts consecutive failures, and obstacle describes the last one.
-	failures int
-	obstacle string
-	retryAt  time.Time
+	// failures counts consecutive failures since failingSince, and obstacle describes the last one.
+	failures     int
+	failingSince time.Time
+	obstacle     string
+	retryAt      time.Time
 }
 
 // Offer tells the leader which tombstones its log has now. It has a permit issued if one is due, and arranges the next check.
@@ -85,7 +87,7 @@ func (l *Leader) planLocked(f *Facts) (work bool, next time.Time) {
 	}
 	d := l.dueLocked(f)
 	_, worthWriting := recordFor(&l.tombstones, f, l.epoch, d.free)
-	l.forgetEndedWaitsLocked(f, d, worthWriting)
+	l.forgetEndedWaitsLocked(d, worthWriting)
 
 	next = f.sooner(nextDue(&l.tombstones, f), l.retryAt)
 	if d.needsQuestion() && !l.hold.Blocked() {
@@ -106,37 +108,34 @@ func (l *Leader) shouldAskLocked(f *Facts, d due) bool {
 }
 
 // forgetEndedWaitsLocked covers the waits that end without a word from a coordinator or the controller.
-func (l *Leader) forgetEndedWaitsLocked(f *Facts, d due, worthWriting bool) {
-	if end := f.graceEnd(); !end.Equal(l.graceEnd) { // The group that was in the way may no longer count.
-		l.graceEnd = end
-		l.hold.Outdate()
-	}
-	if d.needsQuestion() {
-		return
-	}
-	if l.held { // The timeout, retention or a newer value of the key has ended the wait.
+func (l *Leader) forgetEndedWaitsLocked(d due, worthWriting bool) {
+	// The end of a hold, retention or a newer value of the key may have ended the wait, or have made it one for other groups.
+	if l.held && (!d.needsQuestion() || d.onlyNamed != l.onlyNamed) {
 		l.held = false
 		l.hold.Outdate()
 	}
-	if !worthWriting {
+	if !d.needsQuestion() && !worthWriting {
 		l.failures, l.obstacle = 0, ""
 	}
 }
 
 // begin decides anew, because the partition has waited in the queue. It returns the offset that needs no question, and the inquiry
-// that may raise it, or nil. isNewest reports whether the facts are still those of the newest image.
-func (l *Leader) begin(f *Facts, coordinators int, isNewest func() bool) (free int64, q *coord.Inquiry) {
+// that may raise it, or nil, with the patterns of its groups. isNewest reports whether the facts are still those of the newest image.
+func (l *Leader) begin(f *Facts, coordinators int, isNewest func() bool) (free int64, q *coord.Inquiry, groups []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	d := l.dueLocked(f)
 	if !l.shouldAskLocked(f, d) {
-		return d.free, nil
+		return d.free, nil, nil
 	}
 	q = l.hold.Ask(d.ifGroupsAgree, l.tombstones.CompactedBelow, coordinators)
 	if !isNewest() { // The config may have changed before the inquiry began, which would then miss that event.
 		l.hold.Outdate()
 	}
-	return d.free, q
+	if l.onlyNamed = d.onlyNamed; d.onlyNamed {
+		return d.free, q, f.config.HeldGroups
+	}
+	return d.free, q, allGroups
 }
 
 // conclude returns the offset below which the groups let tombstones go. A coordinator that has not answered may have the slowest
@@ -176,7 +175,10 @@ func (l *Leader) end(a *attempt, now time.Time) {
 	} else {
 		l.hold.Outdate() // What the groups have allowed is lost with the attempt.
 		l.askAt = time.Time{}
-		l.retryAt = now.Add(loop.NthBackoff(l.failures, minRetry, maxRetry))
+		l.retryAt = now.Add(loop.NthBackoff(l.failures, minRetry, min(max(a.facts.interval, minRetry), maxRetry)))
+		if l.failures == 0 {
+			l.failingSince = now
+		}
 		l.failures++
 		l.obstacle = a.err.Error()
 	}
@@ -219,7 +221,7 @@ func (l *Leader) Waits() bool {
 }
 
 // NextPermit returns when the next tombstones become due. It returns false if time alone will not bring a permit. l may be nil.
-func (l *Leader) NextPermit(now time.Time) (at time.Time, ok bool) {
+func (l *Leader) NextPermit(f *Facts) (at time.Time, ok bool) {
 	if l == nil {
 		return at, false
 	}
@@ -228,11 +230,56 @@ func (l *Leader) NextPermit(now time.Time) (at time.Time, ok bool) {
 	if l.waitsLocked() || l.tombstones.First >= l.tombstones.limit() {
 		return at, false
 	}
-	ms, ok := coord.NextDue(l.tombstones.Runs, now.UnixMilli())
-	return time.UnixMilli(ms), ok
+	if ms, ok := nextUnwanted(&l.tombstones, f); ok {
+		return time.UnixMilli(ms), true
+	}
+	at = nextDue(&l.tombstones, f) // The tombstone of an erased key may be left.
+	return at, !at.IsZero()
 }
 
-// Describe says from where a reader can safely resume, and since when a permit is late. l may be nil.
+// Busy reports whether the leader is about to store a request, or to permit the removal of a tombstone below an offset. It is false while
+// a group or a failure is in the way. l may be nil.
+func (l *Leader) Busy(f *Facts, below int64) bool {
+	if l == nil {
+		return false
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	t := &l.tombstones
+	if l.failures > 0 {
+		return false
+	}
+	d := l.dueLocked(f)
+	searches := !t.InTier && len(t.Runs) > 0 && (l.belowLimit.wanted || l.belowGroup.wanted)
+	mayPermit := d.free > f.floor() || (d.needsQuestion() && !l.held) || searches
+	return hasNewRequests(t, f) || (mayPermit && max(t.First, f.floor()) < below)
+}
+
+// RemovedBy returns a time by which the tombstones below an offset are removed, if no replica or named group is in the way. It returns
+// false if some are left, and the metadata lack the erasure that asks for their removal. l may be nil.
+func (l *Leader) RemovedBy(f *Facts, erasedBelow int64) (at time.Time, ok bool) {
+	if l == nil || erasedBelow <= 0 {
+		return at, false
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	t := &l.tombstones
+	isStored := f.recorded != nil && f.recorded.ErasedBelow >= erasedBelow
+	stay := coord.Between(t.Horizons, max(t.First, f.floor()), erasedBelow)
+	if t.CleanUpTo < erasedBelow || (len(stay) > 0 && !isStored) {
+		return at, false
+	}
+	keep := t.KeepFacts(f.config, f.floor())
+	ms := f.now.UnixMilli() + keep.RetentionMs // The readers' time may only just have begun.
+	for _, run := range stay {
+		ms = max(ms, run.DueMs+keep.KeepMs())
+	}
+	// Old times are kept coarsely, above all in a tier, and the last pass takes a moment too.
+	return time.UnixMilli(ms + (keep.RetentionMs+keep.KeepMs())/10).Add(time.Minute), true
+}
+
+// Describe says from where a reader can safely resume, and since when a permit is late. The hold of a group that the topic does not name
+// ends by itself, and so makes no permit late. l may be nil.
 func (l *Leader) Describe(f *Facts, activeSegmentBase int64) *private.ReleaseState {
 	state := &private.ReleaseState{SafeFrom: f.floor(), HeldSince: -1}
 	if f.untracked { // Only the active segment is sure to have all its tombstones.
@@ -243,9 +290,13 @@ func (l *Leader) Describe(f *Facts, activeSegmentBase int64) *private.ReleaseSta
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	dueMs, ok := coord.FirstDue(l.tombstones.Runs, f.floor())
-	if l.waitsLocked() && ok && dueMs <= f.now.UnixMilli() {
-		state.HeldSince, state.Obstacle = dueMs, l.obstacle
+	horizonMs, _ := coord.FirstDue(l.tombstones.Horizons, f.floor())
+	switch {
+	case l.dueLocked(f).ifGroupsAgree <= f.floor():
+	case l.failures > 0:
+		state.HeldSince, state.Obstacle = l.failingSince.UnixMilli(), l.obstacle
+	case l.held && l.onlyNamed:
+		state.HeldSince = horizonMs
 	}
 	return state
 }

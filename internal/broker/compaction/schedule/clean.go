@@ -8,8 +8,8 @@ import (
 	"github.com/kbroker/kbroker/cleaner/coord"
 )
 
-// This file has the work on the clean part of a log. None of it depends on a later write, so a tombstone that a pass has met also
-// leaves a quiet topic, unless it ends the log.
+// This file has the work on the clean part of a log. None of it depends on a later write, so a marker, or a tombstone that has its
+// permit, also leaves a quiet topic, unless it ends the log.
 
 // addDiskWork has the rules that only a Disk follows.
 func (p *Plan) addDiskWork(f *Facts) {

@@ -8,8 +8,8 @@ import (
 )
 
 // A client may ask for compaction up to an offset, as kbroker compaction run does. That replaces the dirty ratio and the wait for a
-// roll, and no other rule (compaction.K10). So a request for offset 100 removes a value at 40 whose tombstone is at 90, but the
-// tombstone waits as long as any other.
+// roll (compaction.K10). So a request for offset 100 removes a value at 40 whose tombstone is at 90, but the tombstone waits for
+// coord.Decide like any other.
 
 // minRequestedRollPause is the shortest time between a roll and the next one that a client causes.
 const minRequestedRollPause = time.Second

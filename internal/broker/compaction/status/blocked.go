@@ -35,7 +35,7 @@ const consequence = "until then they grow, and slow down every read from the sta
 // remedy says how to end the wait for a replica.
 func (b *blockage) remedy() string {
 	if b.cause == private.ReplicaNotCompacting {
-		return "kbroker compaction run " + b.longest.Topic + " compacts it, or says what prevents that"
+		return "kbroker compaction run " + b.longest.Topic + " --keep-tombstones compacts it, or says what prevents that"
 	}
 	return "bring its broker back in sync; to stop waiting for it, either move its replicas with kbroker broker drain, or set " +
 		"compaction.coordination.replica.timeout.ms, after which it has to copy those partitions again"

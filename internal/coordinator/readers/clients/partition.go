@@ -29,11 +29,17 @@ type Partition struct {
 	// watchUntilMs is 0 unless a read from the start may end soon.
 	watchUntilMs     atomic.Int64
 	strangersUntilMs atomic.Int64
+	// sharedUntilMs is in the future while several clients write to the partition in turns.
+	sharedUntilMs atomic.Int64
 
 	mu      sync.Mutex
 	clients map[reading.Reader]*client
 	// positions has an entry for each connection that has fetched lately.
 	positions map[Client]*position
+	// lastWriter is the key of the last writer's position. lastWroteUnread is set if it had not read the writes of the one before.
+	lastWriter      Client
+	lastWriteMs     int64
+	lastWroteUnread bool
 }
 
 // client is one client id on one host.

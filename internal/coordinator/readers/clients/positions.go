@@ -79,16 +79,9 @@ func (t *Tracker) Served(p *Partition, f *Fetch) {
 	at := p.positions[f.connection()]
 	begins := at == nil || f.Offset < at.stop.To
 	if at == nil {
-		if f.isExempt() {
+		if at = t.followIfThereIsRoom(p, f); at == nil {
 			return
 		}
-		if len(p.positions) >= maxOfPartition || t.positions.count.Load() >= maxOfBroker {
-			if f.NowMs-t.UntrackedMs() >= longReadMs { // Otherwise all those fetches would write to one cache line.
-				t.Outbox.untrackedMs.Store(f.NowMs)
-			}
-			return
-		}
-		at = t.follow(p, f)
 	}
 	if begins {
 		at.beganMs, at.mayFillCopy = f.NowMs, f.Offset <= f.LogStart || p.stoppedAt(f, f.FirstRecord, f.NowMs)
@@ -102,6 +95,20 @@ func (t *Tracker) UntrackedMs() int64 { return t.Outbox.untrackedMs.Load() }
 // connection returns the key of the sender's position.
 func (f *Fetch) connection() Client {
 	return Client{ID: reading.Client(f.ID, f.Host).Name, Host: f.Host, Port: f.Port}
+}
+
+// followIfThereIsRoom returns a new position, or nil.
+func (t *Tracker) followIfThereIsRoom(p *Partition, f *Fetch) *position {
+	if f.isExempt() {
+		return nil
+	}
+	if len(p.positions) >= maxOfPartition || t.positions.count.Load() >= maxOfBroker {
+		if f.NowMs-t.UntrackedMs() >= longReadMs { // Otherwise all those fetches would write to one cache line.
+			t.Outbox.untrackedMs.Store(f.NowMs)
+		}
+		return nil
+	}
+	return t.follow(p, f)
 }
 
 func (t *Tracker) follow(p *Partition, f *Fetch) *position {

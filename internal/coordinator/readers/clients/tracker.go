@@ -49,6 +49,8 @@ type Fetch struct {
 	Arrival bool
 	// FoundByTime is set if this is no Fetch yet, but the answer to a search by time of a client that RestoresStore.
 	FoundByTime bool
+	// HasTransactions is set if the partition is written in transactions. It is known only when a client that RestoresStore begins to read.
+	HasTransactions bool
 	// LogStart and EpochEnd describe the replica's log. The second is the end of the Removal's leader epoch, or negative.
 	LogStart, EpochEnd int64
 	// End is the offset up to which the client may read.
@@ -64,6 +66,11 @@ func (f *Fetch) isExempt() bool {
 }
 
 func (f *Fetch) isStateful() bool { return reading.Matches(statefulClients, f.ID) }
+
+// startsOver reports whether the client is to get OFFSET_OUT_OF_RANGE after a miss. Kafka Streams with exactly-once then wipes its store.
+func (f *Fetch) startsOver() bool {
+	return (f.ReadCommitted && f.RestoresStore()) || reading.Matches(f.Config.ResetClients, f.ID)
+}
 
 // keepsStateAfterReset recognizes the restore consumer of Kafka Streams without exactly-once. After OFFSET_OUT_OF_RANGE it reads
 // the changelog again, but into the old store, so the deleted keys would stay.
@@ -115,7 +122,7 @@ func (t *Tracker) Judge(p *Partition, f *Fetch) Verdict {
 	if v.client == nil {
 		v.client = t.remember(p, key, f.NowMs)
 	}
-	v.stored, v.named = f.Image.ReaderNote(key), reading.Matches(f.Config.ResetClients, f.ID)
+	v.stored, v.named = f.Image.ReaderNote(key), f.startsOver()
 	v.note, v.usedMs = v.note.Merge(v.stored), f.NowMs // C2
 	var verdict Verdict
 	if begins {
@@ -139,7 +146,7 @@ type visit struct {
 	removal   *metadata.Removal
 	// released and compacted are the Removal's offsets, as far as they apply to this log (G8).
 	released, compacted int64
-	// stored is the note in the metadata. named is set if the topic makes the client start over.
+	// stored is the note in the metadata. named is the result of startsOver.
 	stored reading.Note
 	named  bool
 }
@@ -164,7 +171,7 @@ func (v *visit) begin() Verdict {
 	v.admit()    // C1
 	if refused { // the reset stays listed, because only the client knows whether it has discarded its copy
 		v.waitingSinceMs = 0
-		v.report(reading.Possible)
+		v.report(v.gradeOfReset())
 	}
 	endsRefusal := v.named && v.anyNamesake(func(n reading.Note, _ bool) bool { return n.Read.Stage == reading.Refused })
 	if endsRefusal || v.isStateful() {
@@ -177,6 +184,17 @@ func (v *visit) begin() Verdict {
 	}
 	v.waitingSinceMs = 0
 	return Serve
+}
+
+// gradeOfReset says how sure it is that a client which has started over still has deleted keys.
+//
+// An application of Kafka Streams without exactly-once may set read_committed too, and then reads its changelog into the old store. So the
+// miss counts unless the partition is written in transactions, or an operator has vouched for the client.
+func (v *visit) gradeOfReset() reading.Grade {
+	if reading.Matches(v.Config.ResetClients, v.ID) || v.HasTransactions {
+		return reading.Possible
+	}
+	return reading.Skipped
 }
 
 // admit lets the client read past the tombstones that are compacted now. A replica with old metadata still ends a refusal.

@@ -34,7 +34,7 @@ changes:
 
   - api: [ApiVersions]
     kafka: '(  SupportedFeatures Name="kraft.version".*?\n)(  FinalizedFeatures)'
-    kbroker: "$1  SupportedFeatures Name=\"kbroker.version\" MaxVersion=8\n  FinalizedFeatures Name=\"kbroker.version\" MaxVersionLevel=8 MinVersionLevel=8\n$2"
+    kbroker: "$1  SupportedFeatures Name=\"kbroker.version\" MaxVersion=9\n  FinalizedFeatures Name=\"kbroker.version\" MaxVersionLevel=9 MinVersionLevel=9\n$2"
     reason: kbroker has a feature for its own records and messages.
   - api: [ApiVersions]
     kafka: '  ApiKeys ApiKey=8 MinVersion=2 '

@@ -65,6 +65,7 @@ function partitionTable(answer, include, tools) {
     wide(text('Partition', nameOf, (name, p) => button(name, () => showPartition(p, answer.at), { class: 'link' }))),
     text('Waits for', waitsFor, (ids, p) => (ids ? badge(isHeld(p) ? 'warn' : 'plain', ids) : muted('–'))),
     text('Held since', heldSince, (time) => ago(time, answer.at)),
+    text('Oldest tombstone stays', 'stays', (why, p) => (why ? [why, p.staysUntil && [', ends ', ago(p.staysUntil, answer.at)]] : muted('–'))),
     text('Last pass', 'lastPass', (time, p) => (p.error ? badge('bad', 'failed') : ago(time, answer.at))),
     number('Safe from', 'safeFrom', afterPass(exact)),
     number('Tombstones', 'tombstones', afterPass(count)),

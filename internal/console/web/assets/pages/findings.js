@@ -55,6 +55,7 @@ export function receiptView(receipt) {
     receipt.writtenAgain.length > 0 && notice('bad', 'A producer or another erasure has written a key again. Erase it once more when that has stopped.'),
     receipt.topics.filter(shortfallOf).map((t) => h('p', h('strong', `${t.topic}: `), sentence(shortfallOf(t)))),
     receipt.complete && h('p', `No copy that the cluster controls has a value that a matching key had before ${localTime(Date.parse(receipt.began))}.`),
+    receipt.tombstoneNote && h('p', receipt.tombstoneNote),
     plainTable([
       text('Topic', 'topic'),
       text('Result', 'coverage'),

@@ -4,14 +4,12 @@ import { ago, exact, muted, plural } from '../format.js';
 import { number, table, text, wide } from '../table.js';
 import { badge, link, notice, partitionLink, section } from '../widgets.js';
 
-const tones = { missed: 'bad', 'at-risk': 'warn', held: 'plain', reset: 'plain', 'possibly-missed': 'plain' };
+const tones = { missed: 'bad', held: 'plain', reset: 'plain', 'possibly-missed': 'plain' };
 const maxAdvice = 3;
 
 function removal(r, now) {
-  if (r.state === 'held') return muted('when the group has read them');
-  if (r.state !== 'at-risk') return ago(r.missed, now);
-  if (Date.parse(r.deadline) <= now) return 'once every replica has compacted';
-  return ago(r.deadline, now);
+  if (r.state !== 'held') return ago(r.missed, now);
+  return r.deadline ? ago(r.deadline, now) : muted('when the group has read them');
 }
 
 const placeAndState = [
@@ -44,7 +42,7 @@ export function unreadSection(unread, now, include = () => true) {
   const clients = (unread.clients ?? []).filter((c) => include(c) && c.state !== 'possibly-missed'); // The advice sums those up.
   const groups = unread.readers.filter((g) => include(g) && !g.expired); // It sums up the expired groups too.
   const other = unread.readers.some(include) ? 'other ' : '';
-  const empty = unread.complete ? `No ${other}group has missed a tombstone or is about to.` : 'Unknown.';
+  const empty = unread.complete ? `No ${other}group has missed a tombstone.` : 'Unknown.';
   return section('Unread tombstones',
     h('div',
       !unread.complete && notice('warn', 'This list is incomplete. The note at the top of the page says why.'),

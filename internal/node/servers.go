@@ -77,6 +77,7 @@ func (n *Node) startServer() (err error) {
 	}, newRand())
 	n.problems.Add(n.erasedLists().Problems)
 	n.problems.Add(service.InternalTopicProblems)
+	n.run("automatic topic creation", service.Run)
 	n.health.OnRequest.Add(n.sasl.Tokens.ACLProblems)
 	service.FetchSessions().Share = n.stateBudget.Share(n.o.Config.Sockets.SessionPartitions, config.SessionPartitionBytes)
 	n.monitorLimits(service.FetchSessions(), lookups)

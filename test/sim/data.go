@@ -52,7 +52,7 @@ func (d *dataPlane) start(l *life) error {
 	d.service = api.NewService(api.AtBrokers, api.Backends{
 		NodeID: n.id, Data: d.broker, Cluster: view{l}, Controller: view{l}, Groups: plane.Groups, Transactions: plane.Transactions,
 		ProducerIDs: d.broker.Registration(), Authorizer: api.AllowAll{}, Logger: l.logger().Named("api"),
-		Shares: plane.Shares, ShareStates: plane.ShareStates, Readers: plane.Readers,
+		Shares: plane.Shares, ShareStates: plane.ShareStates, Readers: plane.Readers, Scheduler: l,
 	}, rand.New(rand.NewPCG(l.w.rng.Uint64(), 0)))
 	plane.Start()
 	startStore()
@@ -62,6 +62,7 @@ func (d *dataPlane) start(l *life) error {
 	l.run("share coordinator", plane.ShareStates.Run)
 	l.run("share sessions", plane.Shares.Run)
 	l.run("readers of tombstones", plane.Readers.Run)
+	l.run("automatic topic creation", d.service.Run)
 	l.run("registration", l.register)
 	return nil
 }

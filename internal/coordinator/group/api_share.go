@@ -18,7 +18,7 @@ import (
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
-// ShareGroupHeartbeat handles ShareGroupHeartbeat 1. The heartbeat that finds new partitions waits for their initialization.
+// ShareGroupHeartbeat handles ShareGroupHeartbeat 1. The heartbeat that finds new partitions starts their initialization.
 func (c *Coordinator) ShareGroupHeartbeat(ctx context.Context, caller identity.Caller, req *kmsg.ShareGroupHeartbeatRequest) *kmsg.ShareGroupHeartbeatResponse {
 	resp := &kmsg.ShareGroupHeartbeatResponse{}
 	var job *share.Job
@@ -36,11 +36,27 @@ func (c *Coordinator) ShareGroupHeartbeat(ctx context.Context, caller identity.C
 		code, message := c.heartbeatError(req.GroupID, err)
 		return &kmsg.ShareGroupHeartbeatResponse{ErrorCode: code, ErrorMessage: message}
 	}
-	if answers, err := c.runJob(ctx, job); cmp.Or(err, firstError(answers)) != nil {
-		c.opts.Logger.Warn("partitions are not assigned to a share group until their state can be created",
-			zap.String("group", h.Group), zap.Error(cmp.Or(err, firstError(answers))))
+	if job != nil {
+		c.initializeShareState(ctx, job)
 	}
 	return resp
+}
+
+// initializeShareState waits only briefly, because the job may need the controller to create the share coordinators' topic or to elect
+// its leaders.
+func (c *Coordinator) initializeShareState(ctx context.Context, job *share.Job) {
+	run := func(ctx context.Context) bool {
+		answers, err := c.runJob(ctx, job)
+		if err = cmp.Or(err, firstError(answers)); err != nil && ctx.Err() == nil {
+			c.opts.Logger.Warn("partitions are not assigned to a share group until their state can be created", zap.String("group", job.Group), zap.Error(err))
+		}
+		return err == nil
+	}
+	if task := c.initializations.Go("share group initialization", run); task != nil {
+		task.Wait(ctx)
+	} else {
+		run(ctx) // The group is reserved for the job, so it cannot be dropped.
+	}
 }
 
 // ShareGroupDescribe handles ShareGroupDescribe 1, except for authorized operations.

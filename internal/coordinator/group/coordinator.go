@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/detached"
 	"github.com/kbroker/kbroker/internal/base/logging"
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
@@ -114,6 +115,8 @@ type Coordinator struct {
 	// maxBytes is the memory of all groups from which new ones are refused, unless other state leaves less.
 	maxBytes   int64
 	limitedLog *zap.Logger
+	// initializations create the states of share groups.
+	initializations *detached.Tasks
 }
 
 // New returns a coordinator that leads no partition yet.
@@ -122,7 +125,7 @@ func New(o Options) (*Coordinator, error) {
 	if err := o.Validate(); err != nil {
 		return nil, err
 	}
-	c, cfg := &Coordinator{opts: o, loops: loop.Group{Scheduler: o.Scheduler}}, o.Config()
+	c, cfg := &Coordinator{opts: o, loops: loop.Group{Scheduler: o.Scheduler}, initializations: detached.New(o.Scheduler)}, o.Config()
 	c.maxBytes, c.limitedLog = cfg.Groups.MaxStateBytes(), logging.Limit(o.Logger, time.Minute, 3)
 	c.memory.PreferredLeader, c.memory.Share = o.PreferredLeader, o.Budget.Share(cfg.Groups.StateBytes, bytesPerEstimated)
 	rt, err := coordinator.New(coordinator.Options[*shard]{
@@ -155,7 +158,10 @@ func (c *Coordinator) newShard(partition int32, timers *coordinator.Timers) *sha
 }
 
 // Run works until ctx ends. It may be called once. When it returns, every request was answered.
-func (c *Coordinator) Run(ctx context.Context) error { return c.rt.Run(ctx) }
+func (c *Coordinator) Run(ctx context.Context) error {
+	defer c.initializations.Close()
+	return c.rt.Run(ctx)
+}
 
 // Elected reports that this broker leads a partition of the offsets topic in a leader epoch. It does not wait.
 func (c *Coordinator) Elected(partition, leaderEpoch int32) { c.rt.Elected(partition, leaderEpoch) }

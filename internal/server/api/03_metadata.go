@@ -23,7 +23,7 @@ func metadataAPI() API {
 			"v10 topic ids (KIP-516)", "v12 topics by id", "v13 top-level error (KIP-1102)",
 		},
 		Deviations: []string{
-			"The response waits for automatically created topics, so it usually includes their partitions. Apache Kafka returns UNKNOWN_TOPIC_OR_PARTITION, and the client retries.",
+			"The response waits up to half a second for automatically created topics, so it usually includes their partitions. Apache Kafka returns UNKNOWN_TOPIC_OR_PARTITION at once, and the client retries.",
 			"The controller id is the active controller if clients can reach it, and otherwise the responding broker. Apache Kafka names a random live broker.",
 			"If all brokers are fenced, the responding broker lists itself. Apache Kafka lists none, after which librdkafka does not reconnect.",
 		},
@@ -191,7 +191,7 @@ func (j *metadataJob) create(ctx context.Context) {
 	if !j.s.Cluster.Config().Topics.AutoCreate || j.r.Version >= 4 && !j.q.AllowAutoTopicCreation {
 		return
 	}
-	var missing []string
+	var missing []kmsg.CreateTopicsRequestTopic
 	for i := range j.q.Topics {
 		name := j.q.Topics[i].Topic
 		switch {
@@ -203,7 +203,7 @@ func (j *metadataJob) create(ctx context.Context) {
 				j.s.limitedLog.Info("automatic topic creation refused", zap.Error(err)) // The response has no place for a reason.
 				continue
 			}
-			missing = append(missing, *name)
+			missing = append(missing, NewTopic(j.s.Cluster.Config(), *name))
 		}
 	}
 	if len(missing) == 0 {

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -21,7 +22,7 @@ func findCoordinatorAPI() API {
 		Key: 10, Min: 0, Max: 6,
 		Since: []string{"v1 coordinators of transactions", "v4 many keys at once (KIP-699)", "v5 retriable transaction errors (KIP-890)", "v6 share groups (KIP-932)"},
 		Deviations: []string{
-			"The response waits while the internal topic is created. Apache Kafka returns COORDINATOR_NOT_AVAILABLE, and the client retries.",
+			"The response waits up to half a second while the internal topic is created. Apache Kafka returns COORDINATOR_NOT_AVAILABLE at once, and the client retries.",
 			"A cluster that is configured as one node creates it with one replica and adds replicas as brokers join ([internal topics](../internals/internal-topics.md)).",
 		},
 		serve: answer((*Service).findCoordinator),
@@ -38,8 +39,16 @@ const (
 func (s *Service) findCoordinator(ctx context.Context, r *Request, q *kmsg.FindCoordinatorRequest) *kmsg.FindCoordinatorResponse {
 	resp := kmsg.NewPtrFindCoordinatorResponse()
 	resp.NodeID, resp.Port = model.NoLeader, -1
+	var created []error // All keys need the same topic, so the request makes one attempt.
+	create := func(topic string) error {
+		if created == nil {
+			// The broker creates the topic in its own name, because the client needs no right to create it.
+			created = s.createTopics(ctx, Caller{Broker: -1}, []kmsg.CreateTopicsRequestTopic{NewTopic(s.Cluster.Config(), topic)})
+		}
+		return created[0]
+	}
 	if r.Version < 4 {
-		c := s.coordinator(ctx, r, q.CoordinatorType, q.CoordinatorKey)
+		c := s.coordinator(r, q.CoordinatorType, q.CoordinatorKey, create)
 		resp.ErrorCode, resp.ErrorMessage = c.ErrorCode, c.ErrorMessage
 		resp.NodeID, resp.Host, resp.Port = c.NodeID, c.Host, c.Port
 		if c.ErrorCode == 0 {
@@ -48,15 +57,15 @@ func (s *Service) findCoordinator(ctx context.Context, r *Request, q *kmsg.FindC
 		return resp
 	}
 	for _, key := range q.CoordinatorKeys {
-		resp.Coordinators = append(resp.Coordinators, s.coordinator(ctx, r, q.CoordinatorType, key))
+		resp.Coordinators = append(resp.Coordinators, s.coordinator(r, q.CoordinatorType, key, create))
 	}
 	return resp
 }
 
-func (s *Service) coordinator(ctx context.Context, r *Request, kind int8, key string) kmsg.FindCoordinatorResponseCoordinator {
+func (s *Service) coordinator(r *Request, kind int8, key string, create func(topic string) error) kmsg.FindCoordinatorResponseCoordinator {
 	c := kmsg.NewFindCoordinatorResponseCoordinator()
 	c.Key, c.NodeID, c.Port, c.ErrorMessage = key, model.NoLeader, -1, text("")
-	e, err := s.findCoordinatorOf(ctx, r, kind, key)
+	e, err := s.findCoordinatorOf(r, kind, key, create)
 	if err != nil {
 		c.ErrorCode, c.ErrorMessage = protocol.CodeOf(err), protocol.MessageOf(err)
 		return c
@@ -65,7 +74,7 @@ func (s *Service) coordinator(ctx context.Context, r *Request, kind int8, key st
 	return c
 }
 
-func (s *Service) findCoordinatorOf(ctx context.Context, r *Request, kind int8, key string) (endpoint, error) {
+func (s *Service) findCoordinatorOf(r *Request, kind int8, key string, create func(topic string) error) (endpoint, error) {
 	var topic string
 	var partitionFor func(string) int32
 	switch kind {
@@ -96,8 +105,7 @@ func (s *Service) findCoordinatorOf(ctx context.Context, r *Request, kind int8, 
 		return endpoint{}, fmt.Errorf("there are no coordinators of type %d: %w", kind, kerr.InvalidRequest)
 	}
 	if s.Cluster.Image().Topic(topic) == nil {
-		// The broker creates the topic in its own name, because the client needs no right to create it.
-		if err := s.createTopics(ctx, Caller{Broker: -1}, []string{topic})[0]; err != nil {
+		if err := create(topic); err != nil && !errors.Is(err, errCreationPending) {
 			return endpoint{}, kafkaError(kerr.CoordinatorNotAvailable, "%s cannot be created: %v", topic, err)
 		}
 	}

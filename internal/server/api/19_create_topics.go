@@ -23,18 +23,7 @@ func createTopicsAPI() API {
 }
 
 func (s *Service) createTopicsRequest(ctx context.Context, r *Request, q *kmsg.CreateTopicsRequest) *kmsg.CreateTopicsResponse {
-	all := s.mayClusterQuietly(r, kmsg.ACLOperationCreate)
-	var allowed, denied []kmsg.CreateTopicsRequestTopic
-	var invalid []kmsg.CreateTopicsResponseTopic
-	for i, t := range q.Topics {
-		if !all && !s.mayTopic(r, kmsg.ACLOperationCreate, t.Topic) {
-			denied = append(denied, t)
-		} else if err := s.checkOwnKeys(t.Configs); err != nil {
-			invalid = refuseCreations(invalid, q.Topics[i:i+1], err)
-		} else {
-			allowed = append(allowed, t)
-		}
-	}
+	allowed, refused := s.checkCreations(r, q.Topics)
 	resp := kmsg.NewPtrCreateTopicsResponse()
 	if len(allowed) > 0 {
 		ask := *q
@@ -51,9 +40,24 @@ func (s *Service) createTopicsRequest(ctx context.Context, r *Request, q *kmsg.C
 			}
 		}
 	}
-	resp.Topics = append(resp.Topics, invalid...)
-	resp.Topics = refuseCreations(resp.Topics, denied, kafkaError(kerr.TopicAuthorizationFailed, "Authorization failed."))
+	resp.Topics = append(resp.Topics, refused...)
 	return resp
+}
+
+// checkCreations returns the topics that may go to the controller, and the answers for the others.
+func (s *Service) checkCreations(r *Request, topics []kmsg.CreateTopicsRequestTopic) (allowed []kmsg.CreateTopicsRequestTopic, refused []kmsg.CreateTopicsResponseTopic) {
+	all := s.mayClusterQuietly(r, kmsg.ACLOperationCreate)
+	var denied []kmsg.CreateTopicsRequestTopic
+	for i, t := range topics {
+		if !all && !s.mayTopic(r, kmsg.ACLOperationCreate, t.Topic) {
+			denied = append(denied, t)
+		} else if err := s.checkOwnKeys(t.Configs); err != nil {
+			refused = refuseCreations(refused, topics[i:i+1], err)
+		} else {
+			allowed = append(allowed, t)
+		}
+	}
+	return allowed, refuseCreations(refused, denied, kafkaError(kerr.TopicAuthorizationFailed, "Authorization failed."))
 }
 
 func wasCreated(t kmsg.CreateTopicsResponseTopic) bool { return t.ErrorCode == 0 }

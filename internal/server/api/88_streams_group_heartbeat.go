@@ -1,10 +1,10 @@
 package api
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"time"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -22,9 +22,6 @@ func streamsGroupHeartbeatAPI() API {
 		serve:      answer((*Service).streamsGroupHeartbeat),
 	}
 }
-
-// streamsTopicsWait bounds how long a heartbeat waits for the creation of internal topics. The next heartbeat tries again.
-const streamsTopicsWait = 2 * time.Second
 
 func (s *Service) streamsGroupHeartbeat(ctx context.Context, r *Request, q *kmsg.StreamsGroupHeartbeatRequest) *kmsg.StreamsGroupHeartbeatResponse {
 	refuse := func(err *kerr.Error) *kmsg.StreamsGroupHeartbeatResponse {
@@ -47,7 +44,7 @@ func (s *Service) streamsGroupHeartbeat(ctx context.Context, r *Request, q *kmsg
 	return a.Response
 }
 
-// createStreamsTopics creates internal topics as if the member had sent CreateTopics. It returns a text about the first
+// createStreamsTopics creates internal topics with the member's rights. It returns a text about the first
 // failure, which the client logs.
 func (s *Service) createStreamsTopics(ctx context.Context, r *Request, topics []kmsg.CreateTopicsRequestTopic) string {
 	for _, t := range topics {
@@ -55,19 +52,33 @@ func (s *Service) createStreamsTopics(ctx context.Context, r *Request, topics []
 			return "; " + *protocol.MessageOf(err)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, streamsTopicsWait)
-	defer cancel()
-	q := &kmsg.CreateTopicsRequest{Version: createTopicsAPI().Max, Topics: topics, TimeoutMillis: int32(streamsTopicsWait.Milliseconds())}
-	creation := &Request{Peer: r.Peer, ClientID: r.ClientID, Version: q.Version, Body: q}
-	resp := s.createTopicsRequest(ctx, creation, q)
-	s.auditCreation(r.Caller(), q, resp)
-	for _, t := range resp.Topics {
-		if t.ErrorCode == kerr.TopicAuthorizationFailed.Code {
-			return fmt.Sprintf("; Unauthorized to CREATE on topics %s.", t.Topic)
-		}
-		if err := kerr.TypedErrorForCode(t.ErrorCode); err != nil && err != kerr.TopicAlreadyExists {
-			return fmt.Sprintf("; %s cannot be created: %s: %s", t.Topic, err.Message, *cmp.Or(t.ErrorMessage, &err.Description))
+	allowed, refused := s.checkCreations(r, topics)
+	if len(refused) > 0 {
+		asked := &kmsg.CreateTopicsRequest{Version: createTopicsAPI().Max, Topics: slices.DeleteFunc(slices.Clone(topics), isAmong(allowed))}
+		s.auditCreation(r.Caller(), asked, &kmsg.CreateTopicsResponse{Topics: refused})
+	}
+	for i, err := range s.createTopics(ctx, r.Caller(), allowed) {
+		if err != nil && !errors.Is(err, errCreationPending) {
+			return explainCreation(allowed[i].Topic, err)
 		}
 	}
+	if len(refused) > 0 {
+		return explainCreation(refused[0].Topic, CreationError(&refused[0]))
+	}
 	return ""
+}
+
+func isAmong(topics []kmsg.CreateTopicsRequestTopic) func(kmsg.CreateTopicsRequestTopic) bool {
+	names := make(map[string]bool, len(topics))
+	for i := range topics {
+		names[topics[i].Topic] = true
+	}
+	return func(t kmsg.CreateTopicsRequestTopic) bool { return names[t.Topic] }
+}
+
+func explainCreation(topic string, err error) string {
+	if errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return fmt.Sprintf("; Unauthorized to CREATE on topics %s.", topic)
+	}
+	return fmt.Sprintf("; %s cannot be created: %s: %s", topic, kerr.TypedErrorForCode(protocol.CodeOf(err)).Message, *protocol.MessageOf(err))
 }

@@ -107,11 +107,12 @@ func TestEveryChangeIsAudited(t *testing.T) {
 func TestAutomaticCreationIsAudited(t *testing.T) {
 	w := newWorld(t)
 	w.canned[kmsg.CreateTopics.Name()] = `{"topics":[{"topic":"new"},{"topic":"old","errorcode":36}]}`
-	lines := w.audit(t, func() { w.createTopics(t.Context(), Caller{Principal: identity.User("alice")}, []string{"new", "old"}) })
+	topics := []kmsg.CreateTopicsRequestTopic{{Topic: "new"}, {Topic: "old"}}
+	lines := w.audit(t, func() { w.createTopics(t.Context(), Caller{Principal: identity.User("alice")}, topics) })
 	require.Len(t, lines, 1)
 	require.Subset(t, lines[0], map[string]any{"action": "CreateTopics", "resource": "new", "outcome": "success"})
 
-	lines = w.audit(t, func() { w.createTopics(t.Context(), Caller{Broker: -1}, []string{"new"}) })
+	lines = w.audit(t, func() { w.createTopics(t.Context(), Caller{Broker: -1}, topics[:1]) })
 	require.Regexp(t, `^Broker:\d+$`, lines[0]["principal"])
 }
 

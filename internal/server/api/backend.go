@@ -9,6 +9,7 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/identity"
+	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/operation"
 	"github.com/kbroker/kbroker/internal/base/peer"
 	"github.com/kbroker/kbroker/internal/broker"
@@ -29,6 +30,8 @@ type Backends struct {
 	NodeID int32
 	// Logger gets the causes of failures that clients cannot see. It may be nil.
 	Logger *zap.Logger
+	// Scheduler is nil outside the simulator.
+	Scheduler loop.Scheduler
 	// Audit records the changes that clients ask for. It may be nil.
 	Audit *auditlog.Log
 	// Quotas holds the usage of clients. Nil enforces no quotas.

@@ -25,6 +25,8 @@
 //	api.A8  No response takes more memory than socket.response.max.bytes. API.Cost bounds what grows with the request, withinLimit
 //	    what a request can repeat, and finish the rest before it is encoded. Records in files do not count.
 //	api.A9  No string of a response is longer than protocol.MaxStringBytes.
+//	api.A10 Only a request that Apache Kafka forwards too may wait for the controller as long as it takes. Others leave that to the
+//	    background, and an outage delays them for half a second at most.
 package api
 
 //go:generate go run github.com/kbroker/kbroker/internal/release/gen/apis -docs ../../../docs

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/cockroachdb/datadriven"
 	"github.com/stretchr/testify/require"
@@ -389,8 +390,7 @@ func dump(v any) string { return script.Print(v, scriptNames{}) }
 
 func TestScripts(t *testing.T) {
 	datadriven.Walk(t, "testdata/scripts", func(t *testing.T, path string) {
-		w := newWorld(t)
-		datadriven.RunTest(t, path, w.run)
+		synctest.Test(t, func(t *testing.T) { datadriven.RunTest(t, path, newWorld(t).run) })
 	})
 }
 

@@ -1,10 +1,8 @@
 package api
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"time"
 
@@ -16,9 +14,6 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
-
-// creationTimeout bounds the wait for the controller when a topic is created automatically.
-const creationTimeout = 5 * time.Second
 
 // leastSegmentBytes is the minimum of segment.bytes. The broker's keys for internal topics allow less. They are raised to it,
 // because otherwise the topic could not be created and groups or transactions would have no coordinator.
@@ -72,67 +67,22 @@ func CheckAutomaticCreation(img *metadata.Image, topic string) error {
 	return nil
 }
 
-// createTopics creates topics on behalf of a client and returns one error per topic. A topic that already exists is no error. Failures
-// are logged, because clients only retry until they time out.
-func (s *Service) createTopics(ctx context.Context, who Caller, names []string) []error {
-	errs := s.requestTopics(ctx, who, names)
-	for i, err := range errs {
-		if err == nil || ctx.Err() != nil {
-			continue
-		}
-		msg := "automatic topic creation failed"
-		switch names[i] {
-		case model.GroupMetadataTopic:
-			msg += "; consumer groups cannot work until it succeeds (see offsets.topic.replication.factor)"
-		case model.TransactionStateTopic:
-			msg += "; transactions cannot work until it succeeds (see transaction.state.log.replication.factor)"
-		}
-		if replicationFactorKeys[names[i]] != "" && errors.Is(err, kerr.InvalidReplicationFactor) {
-			s.refusedTopic.Store(&refusedTopic{names[i], time.Now()})
-		}
-		s.limitedLog.Warn(msg, zap.String("topic", names[i]), zap.String("host", who.Host), zap.Error(err))
+// reportCreation logs the failure of an automatic creation, because clients only retry until they time out.
+func (s *Service) reportCreation(who Caller, topic string, err error) {
+	if err == nil {
+		return
 	}
-	return errs
-}
-
-func (s *Service) requestTopics(ctx context.Context, who Caller, names []string) []error {
-	errs := make([]error, len(names))
-	req := kmsg.NewPtrCreateTopicsRequest()
-	req.Version = req.MaxVersion()
-	req.TimeoutMillis = int32(creationTimeout / time.Millisecond)
-	for _, name := range names {
-		req.Topics = append(req.Topics, NewTopic(s.Cluster.Config(), name))
+	msg := "automatic topic creation failed"
+	switch topic {
+	case model.GroupMetadataTopic:
+		msg += "; consumer groups cannot work until it succeeds (see offsets.topic.replication.factor)"
+	case model.TransactionStateTopic:
+		msg += "; transactions cannot work until it succeeds (see transaction.state.log.replication.factor)"
 	}
-	ctx, cancel := context.WithTimeout(ctx, creationTimeout)
-	defer cancel()
-	resp, err := s.Controller.Forward(ctx, who, req)
-	s.auditCreation(who, req, resp)
-	created, ok := resp.(*kmsg.CreateTopicsResponse)
-	if err == nil && !ok {
-		err = fmt.Errorf("the controller answered %T to CreateTopics: %w", resp, kerr.UnknownServerError)
+	if replicationFactorKeys[topic] != "" && errors.Is(err, kerr.InvalidReplicationFactor) {
+		s.refusedTopic.Store(&refusedTopic{topic, time.Now()})
 	}
-	if err != nil {
-		for i := range errs {
-			errs[i] = err
-		}
-		return errs
-	}
-	if slices.ContainsFunc(created.Topics, wasCreated) {
-		s.awaitLogs(ctx, time.Now(), req.TimeoutMillis)
-	}
-	byName := map[string]error{}
-	for i := range created.Topics {
-		t := &created.Topics[i]
-		byName[t.Topic] = CreationError(t)
-	}
-	for i, name := range names {
-		e, answered := byName[name]
-		if !answered {
-			e = fmt.Errorf("the controller did not answer for topic %s: %w", name, kerr.UnknownServerError)
-		}
-		errs[i] = e
-	}
-	return errs
+	s.limitedLog.Warn(msg, zap.String("topic", topic), zap.String("host", who.Host), zap.Error(err))
 }
 
 // CreationError returns why a topic does not exist after a request to create it, or nil.

@@ -11,13 +11,15 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/detached"
 	"github.com/kbroker/kbroker/internal/base/logging"
+	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/server/clientmetrics"
 	"github.com/kbroker/kbroker/internal/server/fetchsession"
 	"github.com/kbroker/kbroker/internal/server/legacy"
 )
 
-// Service answers requests. It is safe for concurrent use and has no goroutine of its own.
+// Service answers requests. It is safe for concurrent use. Only automatic topic creations outlast their requests, and Run ends them.
 type Service struct {
 	Backends
 	// ClientMetrics holds what clients have pushed.
@@ -32,6 +34,7 @@ type Service struct {
 	limitedLog *zap.Logger
 	// refusedWrites has its own limit, because its messages differ by topic.
 	refusedWrites *zap.Logger
+	creations     creations
 	// refusedTopic is the last internal topic that could not be created, or nil.
 	refusedTopic atomic.Pointer[refusedTopic]
 	// levels are those of Logger and of all loggers that share its root.
@@ -51,6 +54,7 @@ func NewService(at Listeners, b Backends, random *rand.Rand) *Service {
 		refusedWrites: logging.Limit(log, time.Minute, 1),
 		levels:        levels,
 		at:            at,
+		creations:     creations{tasks: detached.New(b.Scheduler), byName: map[string]*creation{}},
 		table:         NewTable(at),
 		sessions:      fetchsession.NewCache(b.Cluster.Config().MaxFetchSessions(), random),
 	}
@@ -63,6 +67,16 @@ func NewService(at Listeners, b Backends, random *rand.Rand) *Service {
 			"or max.incremental.fetch.session.cache.partitions")
 	}
 	return s
+}
+
+// Run waits until ctx ends, and then cancels the automatic topic creations. The listeners of controllers do not need it.
+func (s *Service) Run(ctx context.Context) error {
+	defer s.creations.tasks.Close()
+	waits := loop.Group{Scheduler: s.Scheduler}
+	for ctx.Err() == nil {
+		waits.Sleep(ctx, loop.Forever, nil)
+	}
+	return nil
 }
 
 // FetchSessions returns the sessions of all connections.

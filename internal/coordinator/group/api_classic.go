@@ -130,6 +130,9 @@ func (s *shard) hostOf(id string) classicHost {
 func (c *Coordinator) Sync(ctx context.Context, _ identity.Caller, req *kmsg.SyncGroupRequest) *kmsg.SyncGroupResponse {
 	r := c.sync(ctx, req)
 	r.Version = req.Version
+	if r.ErrorCode == kerr.CoordinatorLoadInProgress.Code { // Java gives up at that code, and the load forgets the rebalance anyway.
+		r.ErrorCode = kerr.RebalanceInProgress.Code
+	}
 	return r
 }
 

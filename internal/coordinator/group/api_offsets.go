@@ -53,6 +53,9 @@ func (c *Coordinator) commit(ctx context.Context, in *offsets.Commit, guard veri
 		}
 		return s.offsets.Commit(now, s.find(in.Group), in)
 	})
+	if errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge) { // A commit is written as one batch.
+		err = kerr.InvalidCommitOffsetSize
+	}
 	return commitOutcome{codes, err}
 }
 

@@ -167,7 +167,7 @@ func inLab(t *testing.T, fn func(l *lab), change ...func(*Options)) {
 func (l *lab) start() {
 	co, err := New(l.opts)
 	require.NoError(l.t, err)
-	l.co, l.serve = co, NewHandlers(co, l.opts)
+	l.co, l.serve = co, checkingErrors(l.t, NewHandlers(co, l.opts))
 	ctx, cancel := context.WithCancel(l.ctx)
 	done := make(chan error, 1)
 	go func() { done <- co.Run(ctx) }()

@@ -132,6 +132,7 @@ func TestWithoutCoordinator(t *testing.T) {
 			check(l.t, l, kerr.CoordinatorLoadInProgress, map[string]*kerr.Error{
 				"heartbeat":      nil, // the load gives the member a new session
 				"old txn commit": kerr.CoordinatorNotAvailable,
+				"sync":           kerr.RebalanceInProgress,
 			})
 			l.log.CommitAll()
 			synctest.Wait()
@@ -145,7 +146,7 @@ func TestWithoutCoordinator(t *testing.T) {
 				require.Contains(l.t, codes(l.request(identity.Caller{}, everyRequest()[name])), kerr.NotCoordinator.Code, name)
 			}
 			l.log.FailAppends(kerr.MessageTooLarge)
-			require.Contains(l.t, codes(l.request(identity.Caller{}, everyRequest()["commit"])), kerr.UnknownServerError.Code)
+			require.Contains(l.t, codes(l.request(identity.Caller{}, everyRequest()["commit"])), kerr.InvalidCommitOffsetSize.Code)
 		})
 	})
 	t.Run("stopping", func(t *testing.T) { // the server ends the waiting and sends the answers

@@ -40,12 +40,12 @@ func (s *Groups) Describe(id string) (kmsg.DescribeGroupsResponseGroup, bool) {
 	}
 	for _, m := range g.members {
 		dm := kmsg.DescribeGroupsResponseGroupMember{MemberID: m.id, InstanceID: m.instance, ClientID: m.clientID, ClientHost: m.clientHost,
-			ProtocolMetadata: []byte{}, MemberAssignment: m.assignment}
-		if g.state == Stable {
+			ProtocolMetadata: []byte{}, MemberAssignment: []byte{}}
+		if g.state == Stable { // During a rebalance, a member may have given up what the last generation assigned to it.
 			dm.ProtocolMetadata = m.protocols.Metadata(*g.protocol)
-		}
-		if dm.MemberAssignment == nil {
-			dm.MemberAssignment = []byte{}
+			if m.assignment != nil {
+				dm.MemberAssignment = m.assignment
+			}
 		}
 		r.Members = append(r.Members, dm)
 	}

@@ -36,16 +36,27 @@ func (s *Groups) changeMemberID(now time.Time, g *group, m *member, id string) {
 	m.renewSession(now)
 }
 
-// replaceStatic gives a restarted static member its former place. A stable group rebalances only if its protocol changes.
+func (g *group) setClient(m *member, id, host string) {
+	g.memberBytes -= m.bytes()
+	m.clientID, m.clientHost = id, host
+	g.memberBytes += m.bytes()
+}
+
+// replaceStatic gives a restarted static member its former place. A stable group rebalances only if its protocol or the
+// member's topics change.
 func (s *Groups) replaceStatic(j *join, g *group, m *member, id string) coordinator.Result {
 	before := *m
 	leader := g.leader // Clients before version 9 get the old leader id. With the new one they would assign.
 	s.changeMemberID(j.now, g, m, id)
+	g.setClient(m, strings.Clone(j.client.ClientID), kind.ClientHost(j.client))
 	g.updateMember(j, m)
 	switch g.state {
 	case Stable:
 		if g.protocol == nil || g.selectProtocol() != *g.protocol {
 			return s.prepareRebalance(j.now, g, j.cause(m, "restarted with another assignor"))
+		}
+		if g.protocolType == kind.ConsumerProtocolType && !sameTopics(before.protocols.Metadata(*g.protocol), m.protocols.Metadata(*g.protocol)) {
+			return s.prepareRebalance(j.now, g, j.cause(m, "restarted with other topics"))
 		}
 		return s.persist(g, g.snapshot(), s.afterReplace(j, g, m, &before, leader))
 	case CompletingRebalance:
@@ -90,6 +101,7 @@ func (s *Groups) undoReplace(now time.Time, g *group, m *member, before *member,
 	protocolType := strings.Clone(g.protocolType)
 	r.Generation, r.ProtocolType, r.Protocol, r.LeaderID = g.generation, &protocolType, g.protocol, leader
 	g.answerJoin(m, r)
+	g.setClient(m, before.clientID, before.clientHost)
 	g.countProtocols(m, -1)
 	m.protocols, m.rebalanceMs, m.sessionMs = before.protocols, before.rebalanceMs, before.sessionMs
 	g.countProtocols(m, 1)

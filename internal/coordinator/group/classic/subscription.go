@@ -1,6 +1,22 @@
 package classic
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/kbroker/kbroker/internal/base/lists"
+)
+
+// sameTopics reports whether the metadata of two consumers name the same set of topics. The rest of it, such as the owned partitions,
+// changes with every restart. Unreadable metadata names no topics.
+func sameTopics(a, b []byte) bool {
+	set := func(metadata []byte) []string {
+		topics, _ := parseSubscription(metadata)
+		lists.Sort(topics)
+		return slices.Compact(topics)
+	}
+	return slices.Equal(set(a), set(b))
+}
 
 // parseSubscription reads the topics in a consumer's metadata. All versions begin with an int16 version, an array of strings
 // and nullable bytes. ok is false for anything else.

@@ -61,7 +61,7 @@ func (g *group) join(now time.Time, c identity.Caller, req *kmsg.JoinGroupReques
 	}
 	h.Rack = sub.rack
 	meta := g.Updated(h)
-	own := meta.Details.classic
+	own := modern.Or(g.Members[h.MemberID], member{}).Details.classic
 	if own == nil || own.sessionMs != req.SessionTimeoutMillis || !own.protocols.Equal(protocols) {
 		own = &classicDetails{req.SessionTimeoutMillis, protocols}
 	}

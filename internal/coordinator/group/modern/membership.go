@@ -15,7 +15,7 @@ import (
 // maxAtomicRemoval is the number of members whose removal is written as one batch.
 const maxAtomicRemoval = 100
 
-// Heartbeat holds the fields that the heartbeats of all modern kinds have. Nil and -1 mean unchanged.
+// Heartbeat holds the fields that the heartbeats of all modern kinds have. Nil and -1 mean unchanged, except in a join.
 type Heartbeat struct {
 	Caller           identity.Caller
 	Group, MemberID  string
@@ -43,9 +43,10 @@ func (h *Heartbeat) Validate() error {
 	return nil
 }
 
-// Updated returns the sender's metadata with the heartbeat's values in it.
+// Updated returns the sender's metadata with the heartbeat's values in it. A join describes the whole member, so a restarted
+// process inherits nothing that its predecessor has said.
 func (g *Group[U, D]) Updated(h *Heartbeat) (meta Metadata[D]) {
-	if m := g.Members[h.MemberID]; m != nil {
+	if m := g.Members[h.MemberID]; m != nil && h.Epoch != JoinEpoch {
 		meta = m.Metadata
 	}
 	meta.InstanceID, meta.Rack, meta.ClientID = Or(h.InstanceID, meta.InstanceID), Or(h.Rack, meta.Rack), h.Caller.ClientID

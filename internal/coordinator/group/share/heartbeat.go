@@ -59,7 +59,7 @@ func (g *group) heartbeat(now time.Time, h *Heartbeat, resp *kmsg.ShareGroupHear
 		return nil, err
 	}
 	meta := g.Updated(&h.Heartbeat)
-	resubscribed := h.names != nil && *h.names != meta.Details
+	resubscribed := h.names != nil && *h.names != modern.Or(g.Members[h.MemberID], member{}).Details
 	meta.Details = modern.Or(h.names, meta.Details)
 	m := g.SetMetadata(h.MemberID, meta)
 

@@ -1,7 +1,6 @@
 package streams
 
 import (
-	"bytes"
 	"cmp"
 	"maps"
 	"math"
@@ -142,7 +141,7 @@ func (g *group) admit(now time.Time, h *Heartbeat, settings *config.StreamsGroup
 		return g.checkTasks(g.Members[h.MemberID], h.owned)
 	case g.topology == nil:
 		g.Write(topologyRecord, "", t.layout)
-	case t.Epoch >= g.topology.Epoch && !bytes.Equal(coordinator.EncodeValue(t.layout), coordinator.EncodeValue(g.topology.layout)):
+	case t.Epoch >= g.topology.Epoch && !t.equal(g.topology):
 		return coordinator.Refuse(kerr.InvalidRequest, "Topology updates are not supported yet.")
 	}
 	return g.CheckSize(&h.Heartbeat, settings.MaxSize)
@@ -170,6 +169,9 @@ func (g *group) noteShutdown(h *Heartbeat) {
 }
 
 func (g *group) noteProgress(h *Heartbeat) {
+	if h.Epoch == modern.JoinEpoch {
+		delete(g.progress, h.MemberID)
+	}
 	p := g.progress[h.MemberID]
 	keep := func(field *[]kmsg.TaskOffset, reported []kmsg.TaskOffset) {
 		if reported != nil {

@@ -50,8 +50,12 @@ func pairLayout(c *flex.Codec, p *pair) {
 // pairs is a list of pairs, sorted and encoded so that it is comparable.
 type pairs string
 
-func newPairs(list []pair) pairs {
+func sortPairs(list []pair) {
 	lists.SortStableFunc(list, func(a, b pair) int { return strings.Compare(a.Key, b.Key) })
+}
+
+func newPairs(list []pair) pairs {
+	sortPairs(list)
 	var b []byte
 	for _, p := range list {
 		b = flex.AppendString(flex.AppendString(b, p.Key), p.Value)

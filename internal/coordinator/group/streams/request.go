@@ -87,11 +87,11 @@ func (h *Heartbeat) readTasks() error {
 	return nil
 }
 
-// update puts the request's values into a member's details. A join without an endpoint removes the endpoint.
+// update puts the request's values into a member's details.
 func (h *Heartbeat) update(d *details) {
 	d.process = modern.Or(h.req.ProcessID, d.process)
 	if h.topology != nil {
-		d.topologyEpoch, d.endpoint = h.topology.Epoch, endpoint{}
+		d.topologyEpoch = h.topology.Epoch
 	}
 	if e := h.req.UserEndpoint; e != nil {
 		d.endpoint = endpoint{true, e.Host, e.Port}

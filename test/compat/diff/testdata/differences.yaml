@@ -54,6 +54,17 @@ changes:
     kafka: 'ErrorCode=UNRELEASED_INSTANCE_ID ErrorMessage="Static member A with instance id A .*'
     kbroker: "MemberID=\"A\" MemberEpoch=3 HeartbeatIntervalMillis=5000\n  Assignment\n    Topics TopicID=id:a Partitions=[0 1]\n"
     reason: A static member that joins again under its own id has lost an answer or was fenced. The error would stop the client.
+  - api: [DescribeGroups]
+    script: groups
+    kafka: '(State="PreparingRebalance"[^\n]*\n[^\n]* MemberAssignment=)"all of it"'
+    kbroker: '$1""'
+    reason: >
+      A member may have given up its partitions before it joins again. Apache Kafka has made the same change after 4.4 (KAFKA-21648).
+  - api: [DescribeGroups]
+    script: groups
+    kafka: 'InstanceID="i1" ClientID="static"'
+    kbroker: 'InstanceID="i1" ClientID="again"'
+    reason: A static member that has restarted is shown with the client id and the host of its new process.
   - api: [StreamsGroupHeartbeat]
     kafka: 'MemberEpoch is -3, but must be greater than or equal to -2'
     kbroker: MemberEpoch is invalid

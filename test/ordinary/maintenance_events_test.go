@@ -29,6 +29,8 @@ type maintenanceEvent struct {
 	before, do func(*trial)
 	// single takes one node instead of three, spare prepares a fourth broker, and secure makes the applications use TLS and SASL.
 	single, spare, secure bool
+	// apart runs the controller as a process of its own.
+	apart bool
 	// hangsRarely is set if the event can make KafkaJS hang, but only now and then. It gets further rounds for that.
 	hangsRarely bool
 	// settings are for all nodes.
@@ -54,6 +56,10 @@ var maintenanceEvents = []maintenanceEvent{
 	{name: "remove-broker", before: (*trial).addBroker, do: (*trial).removeBroker, spare: true},
 	{name: "add-partitions", do: (*trial).addPartitions},
 	{name: "create-topic", do: (*trial).createTopics},
+	{
+		name: "missing-topic", before: (*trial).startTenants, do: (*trial).loseController, single: true, apart: true,
+		settings: []string{"auto.create.topics.enable=true"},
+	},
 	{name: "delete-topic", do: (*trial).recreateTopics, intends: []apps.HarmKind{apps.Reset, apps.Duplicate, apps.Loss}},
 	{name: "idle-connection", do: (*trial).writeRarely, settings: []string{fmt.Sprint("connections.max.idle.ms=", maxIdle.Milliseconds())}},
 }
@@ -80,6 +86,9 @@ func (e maintenanceEvent) play(t *testing.T, w *kafka.Workspace, o kafka.Options
 	if e.spare {
 		o.Nodes++
 	}
+	if e.apart {
+		o.Controllers = 1
+	}
 	o.Config = map[string]string{
 		"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1", "min.insync.replicas": fmt.Sprint(min(2, voters)),
 		"auto.leader.rebalance.enable": "false", "auto.create.topics.enable": "false", "group.initial.rebalance.delay.ms": "3000",
@@ -93,7 +102,7 @@ func (e maintenanceEvent) play(t *testing.T, w *kafka.Workspace, o kafka.Options
 	if e.spare {
 		c.prepareSpare()
 	}
-	c.StartNodes(c.voters...)
+	c.StartNodes(slices.Concat(c.voters, c.Voters()[:o.Controllers])...)
 	require.NoError(t, c.AwaitBrokers(t.Context(), voters))
 	c.run = apps.StartCrowd(c.Cluster, login, libraries)
 	if e.before != nil {
@@ -274,6 +283,28 @@ func (c *trial) createTopics() {
 	}
 	c.CreateTopics(1, apps.TopicsOf(newcomers)...)
 	c.run.Launch(newcomers...)
+}
+
+// startTenants starts producers that keep naming new topics, beside one that exists.
+func (c *trial) startTenants() {
+	var producers []apps.Application
+	for _, l := range c.libraries {
+		if l.HasAllKinds() {
+			producers = append(producers, l.Writer("tenants", "tenants"))
+		}
+	}
+	if len(producers) > 0 {
+		c.CreateTopics(1, apps.TopicsOf(producers)...)
+		c.run.Launch(producers...)
+	}
+}
+
+// loseController leaves the broker without a controller, for long enough that requests which wait for one would pile up.
+func (c *trial) loseController() {
+	controller := c.Voters()[0]
+	controller.Kill()
+	time.Sleep(40 * time.Second)
+	c.StartNodes(controller)
 }
 
 // recreateTopics deletes all topics that the applications use, and creates them again at once.

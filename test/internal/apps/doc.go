@@ -7,6 +7,8 @@
 //	producer        sends numbered records at its pace; Java, librdkafka and franz-go do not wait for the previous one
 //	idempotent      does the same with idempotence, in a library where that is not the default
 //	acks-all        does the same with acks=all, in kafka-go, whose default is not to wait for an answer
+//	tenants         is a producer that also sends a record to a new topic at every 50th one, and ignores what becomes of that. It reports
+//	                an error if a numbered record is acknowledged after more than ten seconds. Only Java, librdkafka and franz-go have it
 //	transactions    commits one numbered record after another
 //	group           reads the topic Feed in a group; Java, librdkafka and franz-go also commit after each poll
 //	group-848       does the same with the consumer protocol of KIP-848

@@ -41,6 +41,8 @@ func (a franzApplication) run(ctx context.Context) error {
 	switch a.Kind {
 	case "producer":
 		return a.repeat(ctx, a.produce)
+	case "tenants":
+		return a.repeat(ctx, a.produceForTenants, kgo.AllowAutoTopicCreation())
 	case "transactions":
 		return a.runTransactions(ctx, commitNumbered)
 	case "table":
@@ -84,6 +86,22 @@ func (a franzApplication) report(ctx context.Context, number int, err error) {
 
 func (a franzApplication) produce(ctx context.Context, cl *kgo.Client, number int) {
 	cl.Produce(ctx, numbered(a.Topic, number), func(_ *kgo.Record, err error) { a.report(ctx, number, err) })
+}
+
+// recordsPerTenant is the number of records after which the kind tenants names a new topic.
+const recordsPerTenant = 50
+
+func (a franzApplication) produceForTenants(ctx context.Context, cl *kgo.Client, number int) {
+	if number%recordsPerTenant == 0 {
+		cl.Produce(ctx, numbered(fmt.Sprint(a.Topic, "-", number), 0), nil)
+	}
+	sent := time.Now()
+	cl.Produce(ctx, numbered(a.Topic, number), func(_ *kgo.Record, err error) {
+		a.report(ctx, number, err)
+		if took := time.Since(sent); took > longPause {
+			a.report(ctx, number, fmt.Errorf("record %d took %.0f s", number, took.Seconds()))
+		}
+	})
 }
 
 func (a franzApplication) poll(ctx context.Context, cl *kgo.Client, number int) {

@@ -58,6 +58,11 @@ var catalog = []Library{
 	{Name: "kafka-go", writers: []string{"producer", "acks-all"}, members: classicGroups, install: goInstaller(clients.KafkaGoModule)},
 }
 
+// HasAllKinds reports whether the library is one of the three that have every kind of application.
+func (l Library) HasAllKinds() bool {
+	return slices.ContainsFunc(catalog[:3], func(other Library) bool { return other.Name == l.Name })
+}
+
 // LibraryNames lists all libraries.
 func LibraryNames() (names []string) {
 	for _, l := range catalog {

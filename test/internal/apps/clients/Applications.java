@@ -19,6 +19,9 @@ import org.apache.kafka.common.serialization.StringSerializer;
 
 /** The applications of the Java client, which ../doc.go describes. The arguments are settings for all clients, as key=value. */
 public final class Applications {
+    private static final int RECORDS_PER_TENANT = 50;
+    private static final Duration LONG_PAUSE = Duration.ofSeconds(10);
+
     private final String kind;
     private final String name;
     private final String topic;
@@ -76,6 +79,7 @@ public final class Applications {
     private void work() {
         switch (kind) {
             case "producer" -> produce();
+            case "tenants" -> produceForTenants();
             case "transactions" -> transact(this::commitNumbered);
             case "table" -> transact(this::changeTable);
             case "cache" -> cache();
@@ -113,6 +117,25 @@ public final class Applications {
         while (true) {
             int number = nextNumber++;
             producer.send(numbered(number), (metadata, error) -> say(error == null ? "done" : "error", error == null ? number : error));
+            LockSupport.parkNanos(pace.toNanos());
+        }
+    }
+
+    private void produceForTenants() {
+        KafkaProducer<String, String> producer = producer(Map.of());
+        while (true) {
+            int number = nextNumber++;
+            if (number % RECORDS_PER_TENANT == 0) { // send blocks until the topic exists.
+                new Thread(() -> producer.send(new ProducerRecord<>(topic + "-" + number, "v"))).start();
+            }
+            long sent = System.nanoTime();
+            producer.send(numbered(number), (metadata, error) -> {
+                say(error == null ? "done" : "error", error == null ? number : error);
+                Duration took = Duration.ofNanos(System.nanoTime() - sent);
+                if (took.compareTo(LONG_PAUSE) > 0) {
+                    say("error", "record " + number + " took " + took.toSeconds() + " s");
+                }
+            });
             LockSupport.parkNanos(pace.toNanos());
         }
     }

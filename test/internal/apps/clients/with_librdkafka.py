@@ -7,6 +7,9 @@ from typing import Any
 from applications import AUTHORITY, PASSWORD, USER, VALUE, Application, serve
 from confluent_kafka import Consumer, KafkaError, KafkaException, Message, Producer, TopicPartition
 
+RECORDS_PER_TENANT = 50
+LONG_PAUSE = 10
+
 
 def settings(app: Application, own: dict[str, Any]) -> dict[str, Any]:
     login = {
@@ -25,9 +28,13 @@ def produce(app: Application) -> None:
             app.say("error", error)
         else:
             app.say("done", message.key().decode())
+            if app.kind == "tenants" and message.latency() > LONG_PAUSE:
+                app.say("error", f"record {message.key().decode()} took {message.latency():.0f} s")
 
     producer = Producer(settings(app, {"enable.idempotence": app.kind == "idempotent"}))
     for number in app.numbers:
+        if app.kind == "tenants" and number % RECORDS_PER_TENANT == 0:
+            producer.produce(f"{app.topic}-{number}", VALUE)
         producer.produce(app.topic, VALUE, str(number), on_delivery=delivered)
         due = time.monotonic() + app.pace
         while time.monotonic() < due:
@@ -119,6 +126,7 @@ def consume_in_group(app: Application) -> None:
 serve({
     "producer": produce,
     "idempotent": produce,
+    "tenants": produce,
     "transactions": transact,
     "table": transact,
     "cache": cache,

@@ -191,8 +191,9 @@ func passingFaults() map[string]func(*lab) {
 		"loading": func(l *lab) {
 			l.log.HideTail(true)
 			l.log.Manual(true)
-			l.commitOffset(1)
+			l.beat("uncommitted", 0, "COORDINATOR_NOT_AVAILABLE")
 			l.elect()
+			require.Zero(l.t, l.co.Stats().Runtime.Active)
 		},
 		"unreadable": func(l *lab) {
 			l.log.FailReads(kerr.CorruptMessage)

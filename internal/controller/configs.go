@@ -69,6 +69,11 @@ func (v *view) alterConfig(kind kmsg.ConfigResourceType, name string, ops []conf
 	if err := cmp.Or(v.checkConfigPolicy(res, current, next), protection.CheckConfigs(v.img, v.cfg, res, next, maySee)); err != nil {
 		return nil, err
 	}
+	if replacing {
+		if err := protection.CheckOmissions(v.img, v.cfg, res, next, maySee); err != nil {
+			return nil, err
+		}
+	}
 	records := v.changeOverrides(res, current, next)
 	if current[minISRKey] == next[minISRKey] && current[uncleanKey] == next[uncleanKey] {
 		return records, nil

@@ -44,12 +44,19 @@ func (s *Service) checkProtectedConfigs(r *Request, i int, c configResource) err
 	if replacing {
 		base = protection.Kept(res, base)
 	}
-	// The end of a protection does not depend on defaults, so the controller alone judges it.
 	cfg := s.Cluster.Config()
-	if next, err := cfg.Alter(c.kind, base, ops); err == nil && (res.Type == metadata.ResourceBroker || protection.IsOn(next)) {
-		return protection.CheckConfigs(img, cfg, res, next, func(topic string) bool { return s.maySeeTopic(r, topic) })
+	next, invalid := cfg.Alter(c.kind, base, ops)
+	maySee := func(topic string) bool { return s.maySeeTopic(r, topic) }
+	// The end of a protection does not depend on defaults, so the controller alone judges it.
+	ending := protection.IsOn(img.Config(res.Type, res.Name)) && !protection.IsOn(next)
+	var err error
+	if invalid == nil && !ending {
+		err = protection.CheckConfigs(img, cfg, res, next, maySee)
+		if err == nil && replacing {
+			err = protection.CheckOmissions(img, cfg, res, next, maySee)
+		}
 	}
-	return nil
+	return err
 }
 
 // warnOfDroppedProtection names the client whose accepted change has deleted a topic's protection by name. A tool that manages topics

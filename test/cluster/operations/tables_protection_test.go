@@ -134,6 +134,42 @@ func (s tableSite) replaceConfigs(settings ...string) (refusal string) {
 	return refusal
 }
 
+func TestAlterConfigsDiscardsNothingByAnOmission(t *testing.T) { // protection.D3
+	withTables(t, func(s tableSite) {
+		s.run(0, "topic create t -p 3"+asTable)
+		s.write("t", placement.Java, tableKeys, "v", month)
+		require.Contains(s, s.replaceConfigs("max.message.bytes=5000"), "Add cleanup.policy to the request, with its present value compact")
+		require.Empty(s, s.replaceConfigs("cleanup.policy=compact", "retention.ms=-1", "max.message.bytes=5000"))
+		require.Contains(s, s.replaceConfigs("cleanup.policy=delete"), "leaves out retention.ms")
+		require.Empty(s, s.replaceConfigs("cleanup.policy=compact"), "retention does not apply to a table")
+		time.Sleep(3 * time.Second)
+		s.requireValues("t", map[string]int{"v": tableKeys})
+
+		require.Empty(s, s.replaceConfigs("cleanup.policy=delete", "retention.ms=1000"), "the request names the loss")
+		require.Empty(s, s.replaceConfigs(), "the default keeps more")
+	})
+}
+
+func TestAlterConfigsDiscardsNothingByOmittingADefault(t *testing.T) { // protection.D3
+	withTables(t, func(s tableSite) {
+		replace := func() (answer kadm.AlterConfigsResponse) {
+			s.Admin(func(ctx context.Context, a *kadm.Client) {
+				answers, err := a.AlterBrokerConfigsState(ctx, []kadm.AlterConfig{{Name: "message.max.bytes", Value: new("5000")}}, 1)
+				require.NoError(s, err)
+				answer = answers[0]
+			})
+			return answer
+		}
+		s.run(0, "config alter broker 1 --set log.retention.ms=-1")
+		s.run(0, "topic create t -p 1")
+		refused := replace()
+		require.ErrorIs(s, refused.Err, kerr.PolicyViolation)
+		require.Contains(s, refused.ErrMessage, "leaves out log.retention.ms, which topic t inherits")
+		s.run(0, "topic alter t -c retention.ms=-1")
+		require.NoError(s, replace().Err)
+	})
+}
+
 func TestProtectedTableNamesTheWayOut(t *testing.T) { // protection.D2
 	withTables(t, func(s tableSite) {
 		s.run(0, "topic create t -p 3"+asTable)

@@ -26,6 +26,9 @@ type Credentials struct {
 	TokenSecret string
 	// Provisional returns the users that take precedence over the image, which a controller needs to receive one at all.
 	Provisional func() []scram.User
+	// OwnUsers are the users as which this node logs in. Their connections outlive a deletion by mistake, because the nodes need them to
+	// store the user again.
+	OwnUsers []string
 
 	mu      sync.Mutex
 	derived map[derivedKey]func() (scram.Credential, error)
@@ -46,13 +49,29 @@ func (c *Credentials) Lookup(m scram.Mechanism, name string, token bool) (scram.
 	stored := c.Image().SCRAMUser(name)
 	for _, u := range slices.Concat(c.Provisional(), stored) {
 		if u.Name == name && u.Mechanism == m {
-			return u.Credential, sasl.Identity{User: u.Name}, nil
+			return u.Credential, sasl.Identity{User: u.Name, Revoked: func() error { return c.checkUser(u.Name) }}, nil
 		}
 	}
 	if len(stored) > 0 {
 		return scram.Credential{}, sasl.Identity{}, fmt.Errorf("user %q has a credential only for %v", name, stored[0].Mechanism)
 	}
 	return scram.Credential{}, sasl.Identity{}, errors.New("the user has no SCRAM credential: add one with 'kbroker user set'")
+}
+
+// checkUser fails once a user has no credential left. A changed password passes, because a rotation relies on the open connections.
+func (c *Credentials) checkUser(name string) error {
+	if len(c.Image().SCRAMUser(name)) > 0 || slices.Contains(c.OwnUsers, name) ||
+		slices.ContainsFunc(c.Provisional(), func(u scram.User) bool { return u.Name == name }) {
+		return nil
+	}
+	return fmt.Errorf("user %q has been deleted", name)
+}
+
+func (c *Credentials) checkToken(t *metadata.DelegationToken) error {
+	if c.Image().DelegationToken(t.ID) == nil {
+		return fmt.Errorf("the delegation token of user %q has been revoked", t.Owner.Name)
+	}
+	return nil
 }
 
 func (c *Credentials) lookupToken(m scram.Mechanism, id string) (scram.Credential, sasl.Identity, error) {
@@ -64,7 +83,8 @@ func (c *Credentials) lookupToken(m scram.Mechanism, id string) (scram.Credentia
 		return scram.Credential{}, sasl.Identity{}, errors.New("the delegation token does not exist")
 	}
 	credential, err := c.derivation(m, t)()
-	return credential, sasl.Identity{User: t.Owner.Name, Delegated: true, Expires: time.UnixMilli(t.ExpiryTime)}, err
+	revoked := func() error { return c.checkToken(t) }
+	return credential, sasl.Identity{User: t.Owner.Name, Delegated: true, Expires: time.UnixMilli(t.ExpiryTime), Revoked: revoked}, err
 }
 
 // derivation returns the function that derives a token's credential once. The workers of a job share one token and log in

@@ -116,6 +116,14 @@ func scramClient(s settings, module loginModule) (Login, error) {
 	return scramLogin{a.AsSha256Mechanism(), a}, nil
 }
 
+// SCRAMUserName returns the user of a login, or "" unless the login is that of a SCRAM user.
+func SCRAMUserName(l Login) string {
+	if s, ok := l.(scramLogin); ok && !s.auth.IsToken {
+		return s.auth.User
+	}
+	return ""
+}
+
 // SCRAMUser returns a credential that accepts a login. It returns nil unless the login is that of a SCRAM user.
 func SCRAMUser(l Login) (*scram.User, error) {
 	s, ok := l.(scramLogin)

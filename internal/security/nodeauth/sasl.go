@@ -62,6 +62,9 @@ func NewSASL(cfg *config.Config, image func() *metadata.Image, log *zap.Logger) 
 		if s.logins[listener], err = s.nodeLogin(listener); err != nil {
 			return nil, fmt.Errorf("the login at listener %s of other nodes: %w", listener, err)
 		}
+		if name := auth.SCRAMUserName(s.logins[listener]); name != "" {
+			users.OwnUsers = append(users.OwnUsers, name)
+		}
 	}
 	if s.ownUser, err = auth.SCRAMUser(s.logins[dialed[0]]); err != nil {
 		return nil, err

@@ -116,6 +116,32 @@ func TestSCRAMUserFromCreationToDeletion(t *testing.T) {
 	})
 }
 
+func TestDeletedUserReadsNoFurther(t *testing.T) {
+	inSASLWorld(t, nil, func(w *harness.World) {
+		admin := w.Client(plainAs("admin"))
+		defer admin.Close()
+		_, err := kadm.NewClient(admin).CreateTopic(w.Context(), 1, 1, nil, "t")
+		require.NoError(w, err)
+		setPassword(w, admin, "bob", "first")
+		reader := w.Client(scramAs("bob", "first"), kgo.ConsumeTopics("t"), kgo.FetchMaxWait(time.Second))
+		defer reader.Close()
+		receives := func() bool {
+			time.Sleep(2 * time.Second) // The fetch that was waiting has ended.
+			require.NoError(w, admin.ProduceSync(w.Context(), &kgo.Record{Topic: "t"}).FirstErr())
+			ctx, cancel := context.WithTimeout(w.Context(), 10*time.Second)
+			defer cancel()
+			return reader.PollFetches(ctx).NumRecords() > 0
+		}
+		require.True(w, receives())
+		setPassword(w, admin, "bob", "second")
+		require.True(w, receives(), "a rotation closes nothing")
+		_, err = kadm.NewClient(admin).AlterUserSCRAMs(w.Context(), []kadm.DeleteSCRAM{{User: "bob", Mechanism: kadm.ScramSha256}}, nil)
+		require.NoError(w, err)
+		require.False(w, receives())
+		require.Positive(w, saslSessions(w, w.Node, "expired"))
+	})
+}
+
 func TestSCRAMChangesAreJudgedUserByUser(t *testing.T) {
 	inSASLWorld(t, nil, func(w *harness.World) {
 		upsert := func(name string, mechanism int8, iterations int32, salt string) kmsg.AlterUserSCRAMCredentialsRequestUpsertion {
@@ -184,6 +210,22 @@ func TestNodesLogInWithSCRAMFromTheFirstStart(t *testing.T) {
 			require.Zero(t, saslSessions(t, n.Node, "expired")+saslSessions(t, n.Node, "failed"), "node %d", n.ID)
 		}
 		require.GreaterOrEqual(t, saslSessions(t, c.Nodes[2].Node, "reauthenticated"), 2.0, "only nodes connect to a controller")
+	})
+}
+
+func TestNodesOutliveTheDeletionOfTheirUser(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := formattedCluster(t, []string{harness.ControllerOnly, harness.BrokerOnly}, scramUser(t, "node"))
+		defer c.Close()
+		c.Each(func(n *harness.Node) error { return n.Start(nodeSCRAM("node", passwordOf("node"))...) })
+		client := c.Client(plainAs("admin"))
+		defer client.Close()
+		deleted, err := kadm.NewClient(client).AlterUserSCRAMs(t.Context(), []kadm.DeleteSCRAM{{User: "node", Mechanism: kadm.ScramSha256}}, nil)
+		require.NoError(t, err)
+		require.NoError(t, deleted.Error())
+		time.Sleep(10 * time.Second)
+		setPassword(t, client, "node", passwordOf("node"))
+		require.Zero(t, saslSessions(t, c.Nodes[1].Node, "expired"))
 	})
 }
 

@@ -73,7 +73,11 @@ func TestDelegationTokenFromCreationToRemoval(t *testing.T) {
 		require.InDelta(w, time.Now().UnixMilli()+day, renewToken(w, bob, token, math.MaxInt64).ExpiryTimestamp, 1000)
 		require.Equal(w, token.MaxTimestamp, expireToken(w, alice, token, math.MaxInt64).ExpiryTimestamp)
 
+		open := w.Client(tokenAs(token))
+		defer open.Close()
+		require.NoError(w, open.Ping(w.Context()))
 		require.Zero(w, expireToken(w, bob, token, -1).ErrorCode)
+		require.Error(w, open.Ping(w.Context()), "an open connection ends too")
 		require.Equal(w, kerr.DelegationTokenNotFound.Code, renewToken(w, alice, token, -1).ErrorCode)
 		require.ErrorIs(w, tryLogin(w, tokenAs(token)), kerr.SaslAuthenticationFailed)
 	})

@@ -41,6 +41,9 @@ type Identity struct {
 	UnverifiedEmail bool
 	// Expires is the end of the credential, or zero if it has none.
 	Expires time.Time
+	// Revoked returns an error once the credential has been taken away. It runs for every request, so it must not allocate or lock.
+	// It is nil if the node cannot learn of that.
+	Revoked func() error
 }
 
 // Failure is a refused login with a message for the client.

@@ -64,7 +64,7 @@ func (s *Session) Authenticated() bool { return s.state == authenticated }
 // Identity returns the client's identity, or nil before the first login.
 func (s *Session) Identity() *Identity { return s.identity }
 
-// Expiring reports whether the session has an end. Otherwise Admit serves every request after the login.
+// Expiring reports whether the session has an end.
 func (s *Session) Expiring() bool { return !s.expires.IsZero() }
 
 // BareTokens reports whether the next frame is a token without a request header, as after SaslHandshake v0.
@@ -95,6 +95,11 @@ func (s *Session) Admit(key kmsg.Key, now time.Time) (Verdict, error) {
 }
 
 func (s *Session) admitAuthenticated(key kmsg.Key, now time.Time) (Verdict, error) {
+	if s.identity.Revoked != nil {
+		if err := s.identity.Revoked(); err != nil {
+			return Close, s.fail(fmt.Errorf("%w: %w", ErrExpired, err))
+		}
+	}
 	switch {
 	case !s.Expiring():
 		return Serve, nil

@@ -158,10 +158,17 @@ func TestOAuthWithAProviderOverHTTPSAndFromFiles(t *testing.T) {
 
 	for keysURL, tokenURL := range map[string]string{provider.URL: provider.URL, "file://" + writeFile(t, string(keys)): "file:" + writeFile(t, token+"\r\n")} {
 		for expected, want := range map[string]string{"audience=x, kafka": "alice", "audience=x": "", "issuer=x": ""} {
-			offered, logs := offer(t, "OAUTHBEARER", oauthKey+module, keySetKey+"="+keysURL, oauthPrefix+"sub.claim.name=name", oauthPrefix+"expected."+expected)
+			settings := []string{oauthKey + module, keySetKey + "=" + keysURL, oauthPrefix + "sub.claim.name=name", oauthPrefix + "expected." + expected}
+			missing := "issuer"
+			if strings.HasPrefix(expected, missing) {
+				missing = "audience"
+			}
+			a, _ := newAcceptor(t, "OAUTHBEARER", settings...)
+			_, err := a.Mechanisms("EXT")
+			require.ErrorContains(t, err, "set "+oauthPrefix+"expected."+missing)
+			offered, _ := offer(t, "OAUTHBEARER", append(settings, oauthPrefix+"allow.unverified."+missing+"=true")...)
 			require.Equal(t, want, userOf(t, offered[0], map[string]string{jaasKey: module, tokenURLKey: tokenURL}))
 			require.Empty(t, userOf(t, offered[0], unsignedClient()))
-			require.Equal(t, 1, logs.FilterMessageSnippet("accepts tokens of any").Len())
 		}
 	}
 }

@@ -50,8 +50,8 @@ func (a *Acceptor) oauthServer(s settings, module loginModule) (func() sasl.Exch
 	}
 	for _, claim := range []string{"audience", "issuer"} {
 		if s.text(oauthPrefix+"expected."+claim) == "" && !strings.EqualFold(s.text(oauthPrefix+"allow.unverified."+claim), "true") {
-			a.Logger.Warn("OAUTHBEARER accepts tokens of any "+claim+", including those made for other services",
-				zap.String("set", s.prefixes[1]+oauthPrefix+"expected."+claim))
+			return nil, fmt.Errorf("OAUTHBEARER would accept tokens of any %[2]s, including those that were made for others: "+
+				"set %[1]sexpected.%[2]s, or %[1]sallow.unverified.%[2]s=true if that is intended", oauthPrefix, claim)
 		}
 	}
 	return a.tokenServer(s, &oauth.Validator{
@@ -63,7 +63,8 @@ func (a *Acceptor) oauthServer(s settings, module loginModule) (func() sasl.Exch
 // tokenServer completes a validator with the settings that signed and unsigned tokens share.
 func (a *Acceptor) tokenServer(s settings, v *oauth.Validator) func() sasl.Exchange {
 	v.FallbackClaim = s.text(oauthPrefix + "fallback.sub.claim.name")
-	v.RequireVerifiedEmail = strings.EqualFold(s.text(oauthPrefix+"verified.email.required"), "true")
+	required := s.text(oauthPrefix + "verified.email.required")
+	v.RequireVerifiedEmail, v.AllowUnverifiedEmail = strings.EqualFold(required, "true"), strings.EqualFold(required, "false")
 	v.GroupsClaim = s.text(groupsKey)
 	if a.AdmitToken != nil {
 		v.Admit = func(id *sasl.Identity, origin oauth.Origin) error { return a.AdmitToken(s.listener, id, origin) }

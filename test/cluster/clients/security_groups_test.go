@@ -104,6 +104,8 @@ func TestGroupsDecideOnEveryWayIntoTheCluster(t *testing.T) {
 		health := func() string { return c.ExpectCommand(0, "health --json"+c.as("admin", "ops")) }
 		require.NotRegexp(c, "unverified-email|group-acls-ignored|group-logins-refused|groups-claim|fallback-name|not-a-pattern", health())
 		_, err := c.ask(tokenWith(map[string]any{"email": "eve@example.com", "email_verified": false}), kmsg.NewPtrMetadataRequest())
+		require.ErrorIs(c, err, kerr.SaslAuthenticationFailed)
+		_, err = c.ask(tokenWith(map[string]any{"email": "eve@example.com", "email_verified": nil}), kmsg.NewPtrMetadataRequest())
 		require.NoError(c, err)
 		require.Contains(c, health(), "unverified-email")
 	})

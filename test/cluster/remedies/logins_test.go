@@ -41,7 +41,10 @@ const (
 	securedByOAuth   = "sasl.enabled.mechanisms=OAUTHBEARER | client:sasl.mechanism=OAUTHBEARER | client:sasl.jaas.config=" + oauthLoginModule + ";"
 	unsignedTokens   = "listener.name.secure.oauthbearer.sasl.jaas.config=" + oauthLoginModule + ";"
 	tokenFromFile    = "client:sasl.oauthbearer.token.endpoint.url=file:$DIR/token"
-	signedTokens     = "sasl.oauthbearer.jwks.endpoint.url=file:$DIR/keys"
+	providerKeys     = "sasl.oauthbearer.jwks.endpoint.url=file:$DIR/keys"
+	expectedAudience = " | sasl.oauthbearer.expected.audience=kafka"
+	expectedIssuer   = " | sasl.oauthbearer.expected.issuer=provider"
+	signedTokens     = providerKeys + expectedAudience + expectedIssuer
 )
 
 func loginTokenKey() jose.JSONWebKey {
@@ -51,7 +54,7 @@ func loginTokenKey() jose.JSONWebKey {
 func signedLoginToken(t *testing.T, userClaim string, expires time.Time) []byte {
 	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.EdDSA, Key: loginTokenKey()}, nil)
 	require.NoError(t, err)
-	token, err := jwt.Signed(signer).Claims(map[string]any{userClaim: "admin", "iat": 1, "exp": expires.Unix()}).Serialize()
+	token, err := jwt.Signed(signer).Claims(map[string]any{userClaim: "admin", "aud": "kafka", "iss": "provider", "iat": 1, "exp": expires.Unix()}).Serialize()
 	require.NoError(t, err)
 	return []byte(token)
 }
@@ -122,6 +125,10 @@ func correctOAuth(b *securedStory, provider string) {
 	b.correct(unsignedLogin, "use this only in tests map[set:listener.name.secure.sasl.oauthbearer.jwks.endpoint.url]",
 		unsignedTokens+" | listener.name.secure."+signed)
 	b.correct(unsignedTokens+" | "+tokenFromFile, "set sasl.oauthbearer.jwks.endpoint.url for signed ones", unsignedTokens+" | "+signed)
+	const anyAudience, anyIssuer = providerKeys + expectedIssuer + " | " + tokenFromFile, providerKeys + expectedAudience + " | " + tokenFromFile
+	b.correct(anyAudience, "set sasl.oauthbearer.expected.audience, or sasl.oauthbearer.allow.unverified.audience=true", signed,
+		anyAudience+" | sasl.oauthbearer.allow.unverified.audience=true")
+	b.correct(anyIssuer, "set sasl.oauthbearer.expected.issuer", signed, anyIssuer+" | sasl.oauthbearer.allow.unverified.issuer=true")
 	granted := signedTokens + " | client:sasl.oauthbearer.token.endpoint.url=" + provider +
 		" | client:sasl.oauthbearer.client.credentials.client.id=app | client:sasl.oauthbearer.client.credentials.client.secret="
 	b.correct(granted+"wrong", "check the client id, secret and scope", granted+"hush")

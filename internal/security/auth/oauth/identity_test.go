@@ -59,7 +59,10 @@ func TestOnlyAVerifiedAddressNamesAUser(t *testing.T) {
 		require.Contains(t, identityIn(t, strict, claims), want, claims)
 	}
 	const unverified = `"email":"a@b","email_verified":false`
-	require.Equal(t, "a@b [] unverified=true", identityIn(t, Validator{SubjectClaim: "email"}, unverified))
+	require.Contains(t, identityIn(t, Validator{SubjectClaim: "email"}, unverified), "is not verified")
+	require.Contains(t, identityIn(t, Validator{SubjectClaim: "email"}, `"email":"a@b","email_verified":"false"`), "is not verified")
+	require.Equal(t, "a@b [] unverified=true", identityIn(t, Validator{SubjectClaim: "email"}, `"email":"a@b"`))
+	require.Equal(t, "a@b [] unverified=true", identityIn(t, Validator{SubjectClaim: "email", AllowUnverifiedEmail: true}, unverified))
 	require.Equal(t, "id [] unverified=false", identityIn(t, Validator{SubjectClaim: "sub", RequireVerifiedEmail: true}, unverified))
 	require.Contains(t, identityIn(t, Validator{SubjectClaim: "upn", FallbackClaim: "email", RequireVerifiedEmail: true}, unverified), "is not verified")
 	require.Contains(t, identityIn(t, Validator{SubjectClaim: "email"}, ""), "fallback.sub.claim.name")

@@ -31,8 +31,9 @@ type Validator struct {
 	Audiences []string
 	// SubjectClaim names the claim that holds the user. FallbackClaim, if set, does so for a token that lacks it.
 	SubjectClaim, FallbackClaim string
-	// RequireVerifiedEmail refuses a token whose user comes from the claim email, unless the provider has verified the address.
-	RequireVerifiedEmail bool
+	// A token whose user comes from the claim email is refused if it says that the address is not verified. RequireVerifiedEmail also
+	// refuses one that does not say, and AllowUnverifiedEmail refuses neither.
+	RequireVerifiedEmail, AllowUnverifiedEmail bool
 	// GroupsClaim is the name or the path of the claim that lists the user's groups. If it is empty, nobody has groups.
 	GroupsClaim string
 	// Admit may be nil. It sees the identity of each valid token, and may change or refuse it.

@@ -23,7 +23,7 @@ func Start(args, env []string, outputFile string) (*os.Process, error) {
 	if err != nil {
 		return nil, err
 	}
-	out, err := os.OpenFile(outputFile, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+	out, err := os.OpenFile(outputFile, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o640) // It gets the audit lines.
 	if err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package disks
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
@@ -68,6 +69,7 @@ func (s *Set) Open(admitKafka bool) error {
 	}
 	s.guard()
 	for _, d := range s.All() {
+		s.closeToOthers(d)
 		if d.MetaEdited() {
 			s.log.Warn("meta.properties does not match its checksum; it is accepted as edited, because the directory holds no records",
 				zap.String("dir", d.Path()), zap.Stringer("directory.id", d.ID()))
@@ -77,6 +79,22 @@ func (s *Set) Open(admitKafka bool) error {
 		s.log.Error("log directory is offline; the others are served", zap.Error(err))
 	}
 	return nil
+}
+
+// closeToOthers keeps the other users of the machine from reading records, whatever umask the node was started with.
+func (s *Set) closeToOthers(d *logdir.Dir) {
+	if d.Err() != nil {
+		return
+	}
+	fsys := s.watched[d.Path()]
+	// A directory with the sticky bit, such as /tmp, is meant for all users, and closing it would break other programs.
+	if info, err := fsys.Stat(d.Path()); err == nil && info.Mode()&fs.ModeSticky != 0 {
+		s.log.Warn("other users of this machine can read the records in a shared directory: give the node one of its own with log.dirs",
+			zap.String("dir", d.Path()))
+	} else if err := vfs.MakePrivate(fsys, d.Path()); err != nil {
+		s.log.Warn("other users of this machine can read the records in a log directory: run chmod o-rwx on it",
+			zap.String("dir", d.Path()), zap.Error(err))
+	}
 }
 
 func (s *Set) open(path string, admitKafka bool) (*logdir.Dir, error) {

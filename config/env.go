@@ -1,6 +1,7 @@
 package config
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -19,6 +20,11 @@ var notKeys = map[string]bool{
 	"KAFKA_LOG4J_ROOT_LOGLEVEL": true, "KAFKA_TOOLS_LOG4J_LOGLEVEL": true, "KAFKA_DEBUG": true,
 	"KAFKA_DEBUG_SUSPEND_FLAG": true, "KAFKA_MODE": true,
 }
+
+// sharedWithClients matches the broker properties that clients have too. A developer's shell may hold such variables for an
+// application, so they are no reason to open a node to the network.
+var sharedWithClients = regexp.MustCompile(
+	`^(sasl|ssl|security|metrics?|compression|socket\.connection\.setup)\.|^(request\.timeout|connections\.max\.idle)\.ms$`)
 
 // log4jLevels translates the image's KAFKA_LOG4J_ROOT_LOGLEVEL.
 var log4jLevels = map[string]string{
@@ -40,11 +46,11 @@ func (l *loader) readEnv(env []string) {
 		case name == "KAFKA_LOG4J_LOGGERS": // log4j skips what it cannot read, too
 			entries := slices.DeleteFunc(splitList(val), func(entry string) bool { return !isLoggerLevel(entry) })
 			l.sources.setVariable("logging.levels", strings.Join(entries, ","), name)
-		case isImageVariable(name):
-			l.configured = true
+		case isImageVariable(name): // readImageVariables reads it.
 		case strings.HasPrefix(name, envPrefix) && !notKeys[name] && len(name) > len(envPrefix):
-			l.sources.setVariable(keyOfVariable(name), val, name)
-			l.configured = true
+			key := keyOfVariable(name)
+			l.sources.setVariable(key, val, name)
+			l.configured = l.configured || lookupBrokerKey(key) != nil && !sharedWithClients.MatchString(key)
 		}
 	}
 	if l.variables[bitnamiPrefix+"LISTENERS"] == "" {

@@ -63,3 +63,14 @@ func TestAnyConfigurationOpensAllAddresses(t *testing.T) {
 	c, _ = load(t, Options{Env: []string{"HOME=/root", "KAFKA_HEAP_OPTS=x"}, Overrides: []string{"num.partitions=3"}})
 	require.Equal(t, "PLAINTEXT://localhost:9092 CONTROLLER://localhost:0", joinListeners(c.Node.Listeners))
 }
+
+func TestVariablesOfClientsOpenNoAddress(t *testing.T) {
+	for _, variable := range []string{
+		"KAFKA_BROKERS=a:9092", "KAFKA_BOOTSTRAP_SERVERS=a:9092", "KAFKA_TOPIC=t", "KAFKA_GROUP_ID=g", "KAFKA_CLIENT_ID=c",
+		"KAFKA_CLUSTER_ID=4L6g3nShT-eMCtK--X86sw", "KAFKA_SECURITY_PROTOCOL=PLAINTEXT", "KAFKA_SASL_MECHANISM=PLAIN",
+		"KAFKA_SSL_TRUSTSTORE_LOCATION=/a", "KAFKA_COMPRESSION_TYPE=lz4", "KAFKA_REQUEST_TIMEOUT_MS=1000",
+	} {
+		c, _ := load(t, Options{Env: []string{variable}})
+		require.Equal(t, "PLAINTEXT://localhost:9092 CONTROLLER://localhost:0", joinListeners(c.Node.Listeners), variable)
+	}
+}

@@ -84,7 +84,7 @@ func TestDescribeConfigsAnswersAsKafkaDoes(t *testing.T) {
 		}
 	}
 	require.Len(t, seen, len(want), "missing: %v", missing(want, seen))
-	require.Equal(t, 108, own, "kbroker's own keys are listed too")
+	require.Equal(t, 109, own, "kbroker's own keys are listed too")
 }
 
 func missing(want map[string]string, seen map[string]bool) []string {

@@ -79,7 +79,7 @@ var readBySASL = []string{
 var readByName = []string{
 	"logging.levels", "ssl.crl.distribution.points.enable", "ssl.crl.location", "ssl.ocsp.enable", "ssl.ocsp.responder.url",
 	"ssl.revocation.leaf.only", "ssl.revocation.strict", "topic.policy.exempt.pattern",
-	tierKeyIDKey, tierSecretKey, azureSecretKey,
+	tierKeyIDKey, tierSecretKey, azureSecretKey, BackupSecretKey,
 }
 
 // Package test/arch/typed tests that other packages read these fields, because it sees the whole tree.

@@ -203,6 +203,15 @@ func checkEndpoint(text string) error {
 	return err
 }
 
+// BackupSecretKey is the property whose value encrypts the credentials in the bucket.
+const BackupSecretKey = "remote.log.backup.secret"
+
+// minBackupSecret is the length from which a reader of the bucket cannot try all random secrets.
+const minBackupSecret = 32
+
+// BackupSecret returns the value of BackupSecretKey in clear, or "".
+func (c *Config) BackupSecret() string { return strings.TrimSpace(orEmpty(c.Value(BackupSecretKey))) }
+
 // checkTier has rules only for static keys that Apache Kafka lacks, so that every file and stored config keeps loading.
 func (l *loader) checkTier(c *Config) {
 	t := &c.Tier
@@ -226,6 +235,9 @@ func (l *loader) checkTier(c *Config) {
 	if class := strings.ToUpper(t.S3StorageClass); class == "GLACIER" || class == "DEEP_ARCHIVE" {
 		l.problem("remote.log.storage.s3.storage.class", "objects of this class cannot be read without a restore",
 			"a class such as STANDARD_IA, INTELLIGENT_TIERING or GLACIER_IR")
+	}
+	if n := len(c.BackupSecret()); n > 0 && n < minBackupSecret {
+		l.problem(BackupSecretKey, "it is short enough to be guessed", "32 or more random characters, such as those of 'openssl rand -hex 16'")
 	}
 	id, secret := c.S3Keys()
 	l.rule((id == "") == (secret == ""), tierKeyIDKey+" and "+tierSecretKey+" must be set together", tierKeyIDKey, tierSecretKey)

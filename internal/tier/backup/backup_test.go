@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/hex"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,6 +19,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/objectstore"
 	"github.com/kbroker/kbroker/internal/base/objectstore/memstore"
 	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/metadata/scram"
 )
 
 var owner = model.UUID{1}
@@ -30,8 +32,8 @@ type rig struct {
 	writer *Writer
 }
 
-func newRig(t *testing.T, store *memstore.Store) *rig {
-	cfg, _, err := config.Load(config.Options{})
+func newRig(t *testing.T, store *memstore.Store, settings ...string) *rig {
+	cfg, _, err := config.Load(config.Options{Overrides: settings})
 	require.NoError(t, err)
 	r := &rig{T: t, store: store, img: metadata.Empty()}
 	r.writer = NewWriter(Options{
@@ -191,6 +193,34 @@ func TestPasswordsTokensAndSingleBrokersAreNotSaved(t *testing.T) {
 		&metadata.DelegationTokenRecord{Token: metadata.DelegationToken{ID: "t"}})
 	r.change()
 	require.Equal(t, []metadata.Record{set("", "log.retention.ms")}, r.saved().Records)
+}
+
+func TestCredentialsAreNeverSavedInClear(t *testing.T) { // backup.BK7
+	user, err := scram.ParseUser("SCRAM-SHA-256=[name=alice,password=hush]")
+	require.NoError(t, err)
+	for _, secret := range []string{"", strings.Repeat("s", 32)} {
+		r := newRig(t, memstore.New(), config.BackupSecretKey+"="+secret)
+		r.apply(&metadata.SCRAMCredentialRecord{User: user})
+		r.change()
+		s, err := Open(r.Context(), r.store, MetadataPrefix(owner))
+		require.NoError(t, err)
+		for _, part := range [][]byte{user.Credential.Salt, user.Credential.StoredKey, user.Credential.ServerKey} {
+			require.NotContains(t, string(s.Newest.Content), string(part))
+		}
+		saved := r.saved().Credentials
+		require.Equal(t, []string{"alice"}, saved.Users)
+		r.change()
+		require.Equal(t, saved, r.saved().Credentials, "backup.BK2")
+		records, err := saved.Decrypt(secret)
+		if secret == "" {
+			require.ErrorIs(t, err, errNotSaved)
+			continue
+		}
+		require.NoError(t, err)
+		require.Equal(t, []metadata.Record{&metadata.SCRAMCredentialRecord{User: user}}, records)
+	}
+	_, _, err = config.Load(config.Options{Overrides: []string{config.BackupSecretKey + "=hush"}})
+	require.ErrorContains(t, err, "short enough to be guessed")
 }
 
 func TestBytesStayTheSame(t *testing.T) {

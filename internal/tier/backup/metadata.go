@@ -23,8 +23,10 @@ type Metadata struct {
 	// DeletedTiers are the tiers that the cluster has given up, including those that it still keeps.
 	DeletedTiers   []model.UUID
 	NextProducerID int64
-	// Records has ACLs, SCRAM credentials, quotas, schema ids, and the configs of everything but topics and single brokers.
-	Records []metadata.Record
+	// Records has ACLs, quotas, schema ids, and the configs of everything but topics and single brokers. In a backup of release
+	// 0.10.0 or earlier, it has the SCRAM credentials too.
+	Records     []metadata.Record
+	Credentials Credentials
 }
 
 // Topic is a topic without its replicas.
@@ -55,7 +57,7 @@ func TopicDefaults(cfg *config.Config) map[string]string {
 	return defaults
 }
 
-// metadataOf returns what is saved of an image. earlier are topics as they were before, the most recent first.
+// metadataOf returns what is saved of an image, except for the credentials. earlier are topics as they were before, the most recent first.
 func metadataOf(img *metadata.Image, cfg *config.Config, earlier []Topic) *Metadata {
 	m := &Metadata{Defaults: TopicDefaults(cfg), NextProducerID: img.NextProducerID()}
 	for t := range img.AllTopics() {
@@ -106,7 +108,7 @@ func topicOf(img *metadata.Image, t *metadata.Topic) Topic {
 
 func isSaved(record metadata.Record) bool {
 	switch r := record.(type) {
-	case *metadata.ACLRecord, *metadata.SCRAMCredentialRecord, *metadata.ClientQuotaRecord, *metadata.SchemaIDsRecord:
+	case *metadata.ACLRecord, *metadata.ClientQuotaRecord, *metadata.SchemaIDsRecord:
 		return true
 	case *metadata.ConfigRecord:
 		if r.Resource.Type == metadata.ResourceBroker {
@@ -148,7 +150,7 @@ func (m *Metadata) layout(c *flex.Codec) {
 		m.Records, err = metadata.DecodeBatch(batch)
 		c.Fail(err)
 	}
-	c.End()
+	c.End(flex.Tag{Present: len(m.Credentials.Users) > 0, Layout: m.Credentials.layout})
 }
 
 func configsLayout(c *flex.Codec, configs *map[string]string) {

@@ -291,6 +291,9 @@ func (w *Writer) metadataTasks(ctx context.Context, img *metadata.Image) []task 
 			return nil, err
 		}
 		m := metadataOf(img, cfg, append(deleted, earlier.Topics...))
+		if m.Credentials, err = credentialsOf(img, cfg.BackupSecret()); err != nil {
+			return nil, err
+		}
 		if savesEnds(img) {
 			m.noteUploads(leaders, earlier.Topics)
 		}

@@ -43,6 +43,9 @@ func (j *job) clusterRecords(src *source, topics []*topic) (records []metadata.R
 			records = append(records, r)
 		}
 	}
+	if j.args.All {
+		records = append(records, j.credentials(src)...)
+	}
 	if len(schemaIDs) > 0 || !src.hasMetadata() || slices.ContainsFunc(topics, func(t *topic) bool { return t.Name == model.SchemasTopic }) {
 		saved, _, err := metadata.Empty().Apply(schemaIDs)
 		if err != nil {
@@ -51,6 +54,20 @@ func (j *job) clusterRecords(src *source, topics []*topic) (records []metadata.R
 		records = append(records, saved.SkipLostSchemaIDs(now))
 	}
 	return records, nil
+}
+
+// credentials returns the records of the saved users. If it cannot decrypt them, it names those who cannot log in here.
+func (j *job) credentials(src *source) []metadata.Record {
+	records, err := src.Credentials.Decrypt(j.o.Config().BackupSecret())
+	if err == nil {
+		return records
+	}
+	img := j.o.Image()
+	missing := slices.DeleteFunc(slices.Clone(src.Credentials.Users), func(user string) bool { return len(img.SCRAMUser(user)) > 0 })
+	if len(missing) > 0 {
+		j.warn("%v, so these users need a password from kbroker user set: %q", err, missing)
+	}
+	return nil
 }
 
 // topicACLs returns literal ACLs that give a restored topic the permissions that it had, and change those of no other.

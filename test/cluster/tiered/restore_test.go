@@ -24,9 +24,11 @@ import (
 	"github.com/kbroker/kbroker/test/long"
 )
 
+const backupSecret = "remote.log.backup.secret=0123456789abcdef0123456789abcdef"
+
 func TestRestoreOfAWholeClusterAndThenOfItsSuccessor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := harness.NewClusterOnBucket(t, harness.NewBucket(), 3, harness.WithAuthorizer, harness.OpenWithoutACLs, "log.retention.ms=-1")
+		a := harness.NewClusterOnBucket(t, harness.NewBucket(), 3, harness.WithAuthorizer, harness.OpenWithoutACLs, backupSecret, "log.retention.ms=-1")
 		defer a.Close()
 		a.CreateTiered("events", 3, harness.UploadSoon)
 		a.CreateTopic("plain", 2, 1)
@@ -47,7 +49,7 @@ func TestRestoreOfAWholeClusterAndThenOfItsSuccessor(t *testing.T) {
 		before := a.Nodes[1].Node.Parts().Metadata.Image()
 		from := a.LoseAfterBackup()
 
-		b := harness.NewClusterOnBucket(t, a.Bucket, 3, harness.WithAuthorizer, harness.OpenWithoutACLs, "log.retention.ms=1")
+		b := harness.NewClusterOnBucket(t, a.Bucket, 3, harness.WithAuthorizer, harness.OpenWithoutACLs, backupSecret, "log.retention.ms=1")
 		defer b.Close()
 		time.Sleep(2 * time.Second) // The empty cluster saves its own backup.
 		b.ExpectCommand(0, "tier backups", before.TierStore().Owner.String()+" another cluster "+before.ClusterID(), "this cluster")
@@ -75,13 +77,31 @@ func TestRestoreOfAWholeClusterAndThenOfItsSuccessor(t *testing.T) {
 		before = b.Nodes[1].Node.Parts().Metadata.Image()
 		fromB := b.LoseAfterBackup()
 
-		c := harness.NewClusterOnBucket(t, a.Bucket, 1, harness.WithAuthorizer, harness.OpenWithoutACLs)
+		c := harness.NewClusterOnBucket(t, a.Bucket, 1, harness.WithAuthorizer, harness.OpenWithoutACLs, backupSecret)
 		defer c.Close()
 		c.ExpectCommand(1, "tier restore events"+from, "belongs to another cluster; restore the topic with"+fromB)
 		c.ExpectCommand(1, "tier restore --all"+fromB, "use --replication-factor")
 		c.Restore("--all --replication-factor 1" + fromB)
 		requireRestored(c, before, "0 a=1", "1 b=2", "2 c=3", "3 d=4")
 	})
+}
+
+func TestRestoreNamesTheUsersWhoNeedAPassword(t *testing.T) { // backup.BK7
+	for written, reason := range map[string]string{"remote.log.backup.secret=": "was written without", backupSecret + "0": "does not have the"} {
+		synctest.Test(t, func(t *testing.T) {
+			lost := harness.NewClusterOnBucket(t, harness.NewBucket(), 1, written)
+			defer lost.Close()
+			lost.ExpectCommand(0, "user set alice --password hush")
+			lost.ExpectCommand(0, "user set admin --password hush")
+			from := lost.LoseAfterBackup()
+
+			c := harness.NewClusterOnBucket(t, lost.Bucket, 1, backupSecret)
+			defer c.Close()
+			c.ExpectCommand(0, "user set admin --password new")
+			c.ExpectCommand(0, "tier restore --all"+from, reason+" remote.log.backup.secret", `need a password from kbroker user set: ["alice"]`)
+			require.Empty(t, c.Nodes[1].Node.Parts().Metadata.Image().SCRAMUser("alice"))
+		})
+	}
 }
 
 func requireRestored(c *harness.Cluster, before *metadata.Image, records ...string) {

@@ -192,8 +192,8 @@ func TestProduceTransactionIsAllOrNothing(t *testing.T) {
 	const produce = "produce t --key-separator : --transactional-id load"
 	s.pipe("k:a\nk:b", produce)
 	s.fails(command.ExitFailed, `line 2: no key separator ":"; the transaction was aborted`, "k:c\nbroken", produce)
-	require.Equal(t, "a\nb\n", s.pipe("", "consume t --until end --isolation read_committed").out)
-	require.Equal(t, "a\nb\nc\n", s.pipe("", "consume t --until end").out)
+	require.Equal(t, "a\nb\n", s.pipe("", "consume t --until end").out)
+	require.Equal(t, "a\nb\nc\n", s.pipe("", "consume t --until end --isolation read_uncommitted").out)
 	require.Contains(t, s.pipe("", "copy t u").err, "wrote 2 records to u")
 	s.fails(command.ExitUsage, "needs --acks all", "", produce+" --acks 1")
 }

@@ -30,10 +30,10 @@ const layoutHelp = `A format string has %t topic, %p partition, %o offset, %d ti
 
 // ConsumeCommand returns kbroker consume.
 func ConsumeCommand(o command.Options) *cobra.Command {
-	f := consumeFlags{rangeFlags: rangeFlags{isolation: "read_uncommitted"}}
+	f := consumeFlags{rangeFlags: rangeFlags{isolation: "read_committed"}}
 	c := &cobra.Command{
 		Use: "consume TOPIC...", Short: "Print the records of topics as they arrive", Args: command.Args(1, -1, "the names of topics"),
-		Long: "Print records as they arrive. With --until the command begins at the oldest record and does not wait for new ones.\n" +
+		Long: "Print committed records as they arrive. With --until the command begins at the oldest record and does not wait for new ones.\n" +
 			"With --until, --idle, --count or --timeout it fails when a partition cannot be read for the time of --timeout.\n" +
 			"--table reads the whole topic first, and sorts what exceeds 32 MiB in TMPDIR. Its default format is text, and its exit code\n" +
 			"is 4 if it had to leave out a partition.\n" +
@@ -41,7 +41,7 @@ func ConsumeCommand(o command.Options) *cobra.Command {
 			"--decode prints the keys and values that name a schema as JSON. What cannot be decoded is printed as it is, and the\n" +
 			"reason goes to standard error. For the choice of the registry, see `kbroker schema --help`.\n\n" + layoutHelp,
 		Example: "  kbroker consume orders --from-beginning --count 10\n  kbroker consume orders --group billing --format json\n" +
-			"  kbroker consume orders --until end --isolation read_committed --json > orders.json\n  kbroker consume customers --table\n" +
+			"  kbroker consume orders --until end --json > orders.json\n  kbroker consume customers --table\n" +
 			"  kbroker consume --regex 'orders-.*' --offset -15m --format '%t %k %v\\n'",
 	}
 	r := newTransfer(o, c)
@@ -120,11 +120,6 @@ func (r *transfer) consume(ctx context.Context, f *consumeFlags, topics []string
 	defer out.close()
 	if f.table {
 		return r.printTable(ctx, spec, out)
-	}
-	maybeSaved := toFile || f.format == "json" || spec.bounded() || f.idle > 0
-	if maybeSaved && !r.Given("isolation") && !output.IsTerminal(r.Out) {
-		spec.uncommitted = &uncommittedCount{open: map[producerInPartition]int{}}
-		defer spec.uncommitted.warn(r)
 	}
 	return r.readRecords(ctx, spec, func(records []*kgo.Record) error {
 		for _, rec := range records {

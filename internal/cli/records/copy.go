@@ -123,7 +123,7 @@ func (j *topicCopy) copyOf(rec *kgo.Record) *kgo.Record {
 	return out
 }
 
-// describeSource also warns of open transactions, which hide even the committed records behind them.
+// describeSource returns the source with the configs that a new target gets.
 func (j *topicCopy) describeSource(ctx context.Context, a *admin.Client, spec *readSpec) (admin.Topic, error) {
 	found, err := admin.MustExist(ctx, a.Kadm, j.source)
 	if err == nil {
@@ -149,14 +149,6 @@ func (j *topicCopy) describeSource(ctx context.Context, a *admin.Client, spec *r
 	}
 	maps.Copy(configs, topics[0].Configs)
 	topics[0].Configs = configs
-	if spec.committed {
-		stable, _ := a.Kadm.ListCommittedOffsets(ctx, j.source) // the reader reports leaders that do not answer
-		for _, p := range topics[0].Partitions {
-			if at := admin.OffsetOf(stable, j.source, p.Partition); at >= 0 && at < p.End {
-				j.from.Warnf("%s-%d has an open transaction at offset %d; the copy ends before it", j.source, p.Partition, at)
-			}
-		}
-	}
 	return topics[0], nil
 }
 

@@ -27,6 +27,11 @@ type readCursor struct {
 	// problem is why the partition does not count as caught up, or nil. It has had one since problemSince.
 	problem      error
 	problemSince time.Time
+	// An open transaction has ended the readable records at heldAt since heldSince, which is zero if there is none.
+	// heldShown is set once the user knows.
+	heldAt    int64
+	heldSince time.Time
+	heldShown bool
 }
 
 func newReadCursor(from logBound, now time.Time) *readCursor {
@@ -40,6 +45,15 @@ func (c *readCursor) setProblem(err error, now time.Time) {
 		c.problemSince = now
 	}
 	c.problem = err
+}
+
+func (c *readCursor) noteTransaction(held bool, at int64, now time.Time) {
+	switch {
+	case !held:
+		c.heldSince = time.Time{}
+	case c.heldSince.IsZero() || c.heldAt != at:
+		c.heldAt, c.heldSince, c.heldShown = at, now, false
+	}
 }
 
 // readState decides when reading is over. It does no I/O.
@@ -94,6 +108,17 @@ func (s *readState) unread(ignored error) error {
 		return nil
 	}
 	return errors.New(strings.Join(lines, "\n"))
+}
+
+// newlyHeld returns the partitions in which one open transaction has stopped the read since a time. It returns each only once.
+func (s *readState) newlyHeld(since time.Time) (partitions []string) {
+	for tp, c := range s.cursors {
+		if !c.heldSince.IsZero() && !c.heldSince.After(since) && !c.heldShown {
+			c.heldShown = true
+			partitions = append(partitions, tp.String())
+		}
+	}
+	return partitions
 }
 
 // interrupted returns the result of a read that the user has ended.

@@ -200,7 +200,11 @@ func (r *transfer) warnOfTransactions(topic string, unstable []int32) {
 	for _, p := range unstable {
 		names = append(names, fmt.Sprintf("%s-%d", topic, p))
 	}
-	if len(names) > 0 {
-		r.Warnf("an open transaction hides the last records of %s; see kbroker transaction list", admin.AbridgePartitions(names))
+	r.warnOfHeld(names)
+}
+
+func (r *transfer) warnOfHeld(partitions []string) {
+	if len(partitions) > 0 {
+		r.Warnf("an open transaction hides the last records of %s; see kbroker transaction list", admin.AbridgePartitions(partitions))
 	}
 }

@@ -31,7 +31,9 @@ type partitionQuery struct {
 	seen       int64 // the cursor's position when the survey began
 	next, stop int64
 	caughtUp   bool
-	err        error
+	// held is set if the read ends at an open transaction, and would go on without it.
+	held bool
+	err  error
 }
 
 // partitionQueries holds partitions of one leader.
@@ -84,6 +86,10 @@ func (t *topicReader) resolveBounds(ctx context.Context, leader *kgo.Broker, que
 		}
 	}
 	starts := open.listOffsets(ctx, leader, t.committed, admin.EarliestTimestamp)
+	var uncommittedEnds map[model.TopicPartition]int64
+	if t.committed && t.bounded() { // These come first, so that a record that arrives in between does not look like an open transaction.
+		uncommittedEnds = open.listOffsets(ctx, leader, false, admin.LatestTimestamp)
+	}
 	ends := open.listOffsets(ctx, leader, t.committed, admin.LatestTimestamp)
 	byTime := map[logBound]map[model.TopicPartition]int64{}
 	for _, b := range []logBound{t.from, t.until} {
@@ -97,6 +103,7 @@ func (t *topicReader) resolveBounds(ctx context.Context, leader *kgo.Broker, que
 		}
 		if q.err == nil && t.bounded() && q.stop == unresolved {
 			q.stop = min(t.until.offsetIn(starts[tp], ends[tp], byTime[t.until][tp]), ends[tp])
+			q.held = min(t.until.offsetIn(starts[tp], uncommittedEnds[tp], byTime[t.until][tp]), uncommittedEnds[tp]) > q.stop
 		}
 	}
 }
@@ -159,6 +166,9 @@ func (t *topicReader) probe(ctx context.Context, leader *kgo.Broker, queries par
 				q.next = fetched.Records[0].Offset
 			default:
 				q.next, q.caughtUp = next, next >= t.visibleEnd(&fetched)
+				if !t.bounded() {
+					q.held = q.caughtUp && next < fetched.HighWatermark
+				}
 			}
 		}
 	}

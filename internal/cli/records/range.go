@@ -89,7 +89,6 @@ type readSpec struct {
 	partitions  []int32        // empty for all
 	from, until logBound
 	committed   bool
-	uncommitted *uncommittedCount // may be nil
 	group       string
 	count       int           // 0 for no limit
 	idle        time.Duration // 0 for no limit

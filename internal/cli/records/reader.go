@@ -175,6 +175,7 @@ func (t *topicReader) advance(fetches kgo.Fetches, records, last []*kgo.Record) 
 		}
 		if t.bounded() && c.stop == unresolved { // a group's records can arrive before the survey
 			c.stop = t.visibleEnd(&p.FetchPartition)
+			c.noteTransaction(c.stop < p.HighWatermark, c.stop, time.Now())
 		}
 		c.next, c.problem = max(c.next, p.Records[len(p.Records)-1].Offset+1), nil
 		if c.next < t.visibleEnd(&p.FetchPartition) {
@@ -186,7 +187,6 @@ func (t *topicReader) advance(fetches kgo.Fetches, records, last []*kgo.Record) 
 				finished[p.Topic] = append(finished[p.Topic], p.Partition)
 				break
 			}
-			t.uncommitted.observe(rec)
 			if newest = rec; !rec.Attrs.IsControl() {
 				records = append(records, rec)
 			}

@@ -33,14 +33,21 @@ func (t *topicReader) monitor(ctx context.Context) (verdict error) {
 	for {
 		pause, quiet := surveyPeriod, time.Duration(0)
 		var unread error
+		var held []string
 		t.update(func(s *readState) {
 			verdict = s.verdict(t.readSpec, probed, time.Now())
+			// A read that goes on waits for the transaction, so it mentions only one that a second probe has found too.
+			since := probed.Add(-surveyPeriod / 2)
+			if verdict != nil {
+				since = time.Now()
+			}
+			held = s.newlyHeld(since)
 			t.r.meter.setExtent(s.extent())
 			if !s.delivering {
 				quiet = time.Since(s.lastRecord)
 			}
 		})
-		if verdict != nil {
+		if t.r.warnOfHeld(held); verdict != nil {
 			return verdict
 		}
 		if t.bounded() && quiet >= surveyBackoff || t.idle > 0 && quiet >= t.idle || warned {
@@ -161,6 +168,13 @@ func (t *topicReader) applySurvey(queries partitionQueries, probed bool) {
 		c := q.cursor
 		if c.next != q.seen { // records have arrived meanwhile
 			continue
+		}
+		switch {
+		case q.err != nil:
+		case t.bounded() && c.stop == unresolved:
+			c.noteTransaction(q.held, q.stop, now)
+		case !t.bounded() && probed:
+			c.noteTransaction(q.held, q.next, now)
 		}
 		if c.next, c.stop = q.next, q.stop; q.next > q.seen {
 			c.problem, t.mu.lastProgress = nil, now

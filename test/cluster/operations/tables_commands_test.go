@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -187,20 +188,33 @@ func TestTableWhosePastIsCompactedWarnsOfUntil(t *testing.T) {
 	})
 }
 
-func TestTableIsNotSavedWithAbortedRecordsSilently(t *testing.T) {
+func TestTableIsSavedWithItsCommittedRecordsOnly(t *testing.T) {
 	withTables(t, func(s tableSite) {
-		const save = "consume t --until end --json"
+		const save, held = "consume t --until end -f %v\\n", "an open transaction hides the last records of t-0"
 		s.run(0, "topic create t -p 1"+asTable)
 		txn := s.Txn("t")
 		defer txn.Client.Close()
-		txn.Write("a=1")
-		s.run(0, save, "1 record of transactions whose end was not read")
+		txn.Write("a=committed")
 		txn.End(kgo.TryCommit)
-		s.runQuietly(save)
-		txn.Write("a=2")
+		txn.Write("a=aborted")
+		for _, line := range []string{save, save + " --group g", "consume t --from-beginning --idle 1s", "copy t u"} {
+			output := s.run(0, line)
+			require.Equal(s, 1, strings.Count(output, held), "%s: %s", line, output)
+			require.NotContains(s, output, "aborted")
+		}
+		require.Equal(s, "committed\n", s.run(0, "consume t --until 1"), "the transaction lies beyond the range")
+		follow := func(limit time.Duration) string {
+			ctx, cancel := context.WithTimeout(s.Context(), limit)
+			defer cancel()
+			_, output := s.Execute(ctx, "consume t --from-beginning")
+			return output
+		}
+		require.NotContains(s, follow(2*time.Second), held, "a short transaction is ordinary")
+		require.Equal(s, 1, strings.Count(follow(15*time.Second), held))
+
 		txn.End(kgo.TryAbort)
-		s.run(0, save, "1 record of aborted transactions", "--isolation read_committed")
-		s.runQuietly(save + " --isolation read_committed")
+		require.Equal(s, "committed\n", s.run(0, save))
+		require.Equal(s, "committed\naborted\n", s.run(0, save+" --isolation read_uncommitted"))
 	})
 }
 

@@ -95,7 +95,7 @@ func TestProduceDoesNotTakeAFailedRequestForAMissingPermission(t *testing.T) {
 func TestConsumeRanges(t *testing.T) {
 	s := shellFor(t, fake(t, kfake.SeedTopics(2, "t")))
 	for i, value := range "abcd" {
-		s.pipe(fmt.Sprintf("%d,%c", (i+1)*1000, value), `produce t --partition 0 --format %d,%v\n`)
+		s.pipe(fmt.Sprintf("%d,%c", (i+1)*1000, value), `produce t --partition 0 --allow-expiry --format %d,%v\n`)
 	}
 	for flags, want := range map[string]string{
 		"--until end": "abcd", "--offset 1 --until 3": "bc", "--until 99": "abcd", "--until 0": "", "--offset -3 --until -1": "bc",
@@ -224,7 +224,7 @@ func TestCopyAndJSONKeepEverything(t *testing.T) {
 	s.fails(command.ExitUsage, "--to-bootstrap is empty", "", "copy t u --to-bootstrap=")
 	s.fails(command.ExitFailed, "--repartition", "", "copy t narrow")
 	s.fails(command.ExitFailed, "line 1: topic narrow has no partition 2", dump, "produce narrow --format json")
-	s.pipe(dump, "produce narrow --format json --partition -1")
+	s.pipe(dump, "produce narrow --format json --partition -1 --allow-expiry")
 	require.Contains(t, s.pipe("", "copy t narrow --repartition --append").err, "wrote 3 records")
 }
 

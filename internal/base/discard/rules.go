@@ -53,7 +53,7 @@ const (
 // It goes by the configs alone, so that a dry run still holds when the topic has grown. For example, lowering retention.ms from seven
 // days to one is a loss even if no record is a day old yet. With cleanup.policy=compact it is none, because retention does not apply.
 func LossOf(key string, before, after map[string]string) Loss {
-	deletes := hasPolicy(after, "delete")
+	deletes := Deletes(after)
 	compacts := Compacts(after)
 	lowered := LimitOf(after[key]) < LimitOf(before[key])
 	hasRetention := min(LimitOf(after[RetentionTimeKey]), LimitOf(after[RetentionBytesKey])) < NoLimit
@@ -86,6 +86,9 @@ func LosingKeys(before, after map[string]string) []string {
 
 // Compacts reports whether a topic with these effective configs is compacted.
 func Compacts(configs map[string]string) bool { return hasPolicy(configs, "compact") }
+
+// Deletes reports whether retention applies to a topic with these effective configs.
+func Deletes(configs map[string]string) bool { return hasPolicy(configs, "delete") }
 
 func hasPolicy(configs map[string]string, policy string) bool {
 	return slices.Contains(SplitList(strings.ToLower(configs[PolicyKey])), policy)

@@ -157,6 +157,7 @@ func (r *transfer) produce(ctx context.Context, f *produceFlags, topic string) e
 		if typed {
 			_ = output.Say(r.Err, "one record per line; Ctrl-D ends") // a lost hint does not fail the command
 		}
+		expiry := newExpiryGuard(reading, w)
 		err := source.each(reading, func(rec *kgo.Record) error {
 			decorate(rec)
 			if err := encode(rec); err != nil {
@@ -165,7 +166,10 @@ func (r *transfer) produce(ctx context.Context, f *produceFlags, topic string) e
 			if err := w.checkPartition(rec.Partition); err != nil {
 				return fmt.Errorf("%w; --partition -1 chooses by key", err)
 			}
-			return checkTimestamp(rec.Timestamp)
+			if err := checkTimestamp(rec.Timestamp); err != nil {
+				return err
+			}
+			return expiry.check(rec)
 		}, w.send)
 		switch {
 		case ctx.Err() == nil: // checked even at the end of the input, because Ctrl-C also ends the writer of a pipe

@@ -19,6 +19,7 @@ type writeFlags struct {
 	acks, compression, transactionalID string
 	transactionTimeout                 time.Duration
 	roundRobin, onePartition           bool
+	allowExpiry                        bool
 	// partitioner is the user's choice. sourceClient is the partitioner of a table that is copied, for a target that shows none.
 	partitioner, sourceClient string
 }
@@ -36,6 +37,7 @@ func (f *writeFlags) register(c *cobra.Command) {
 	c.Flags().DurationVar(&f.transactionTimeout, "transaction-timeout", time.Minute, "how long the transaction may take")
 	c.Flags().StringVar(&f.partitioner, "partitioner", "",
 		"choose partitions by key as this `client` does, wherever the keys are: java, librdkafka or sarama")
+	c.Flags().BoolVar(&f.allowExpiry, "allow-expiry", false, "also write the records that the target's retention is about to delete")
 	command.OneOf(c, "partitioner", "java", "librdkafka", "sarama")
 	command.OneOf(c, "acks", "all", "1", "0")
 	command.OneOf(c, "compression", "none", "gzip", "snappy", "lz4", "zstd")

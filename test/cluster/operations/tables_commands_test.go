@@ -218,6 +218,30 @@ func TestTableIsSavedWithItsCommittedRecordsOnly(t *testing.T) {
 	})
 }
 
+func TestRecordsThatRetentionHasPassedAreNotLoaded(t *testing.T) {
+	withTables(t, func(s tableSite) {
+		s.run(0, "topic create saved -p 1 -c retention.ms=-1")
+		s.run(0, "topic create table -p 1"+asTable)
+		s.run(0, "topic create stamped -p 1 -c message.timestamp.type=LogAppendTime")
+		s.run(0, "topic create stream unreadable -p 1")
+		s.write("saved", placement.Java, 10, "v", month)
+		file := " -f json <<< " + s.run(0, "consume saved --until end --json")
+		for _, topic := range []string{"stream", "automatic"} {
+			refusal := s.run(1, "produce "+topic+file, "line 1", "would be deleted at once", "retention.ms=604800000 (7 days)", "--allow-expiry")
+			require.NotContains(s, refusal, "wrote")
+			s.runQuietly("produce " + topic + " --allow-expiry" + file)
+			s.Follow(refusal, "topic alter [^']+")
+		}
+		for _, topic := range []string{"stream", "automatic", "table", "stamped"} {
+			s.runQuietly("produce " + topic + file)
+			time.Sleep(3 * time.Second)
+			s.requireValues(topic, map[string]int{"v": 10})
+		}
+		s.run(0, "acl create --allow-principal User:* --operation write --topic unreadable")
+		require.Equal(s, 1, strings.Count(s.run(0, "produce unreadable"+file, "wrote 10 records"), "retention may delete them"))
+	}, harness.WithAuthorizer, harness.OpenWithoutACLs)
+}
+
 func TestTableLossesAreCountedAndCanBeTakenBack(t *testing.T) {
 	withTables(t, func(s tableSite) {
 		s.run(0, "topic create t -p 3 -c min.compaction.lag.ms=1h"+asTable)

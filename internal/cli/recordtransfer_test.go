@@ -225,7 +225,7 @@ func TestCopyAndJSONKeepEverything(t *testing.T) {
 	s.fails(command.ExitFailed, "--repartition", "", "copy t narrow")
 	s.fails(command.ExitFailed, "line 1: topic narrow has no partition 2", dump, "produce narrow --format json")
 	s.pipe(dump, "produce narrow --format json --partition -1 --allow-expiry")
-	require.Contains(t, s.pipe("", "copy t narrow --repartition --append").err, "wrote 3 records")
+	require.Contains(t, s.pipe("", "copy t narrow --repartition --append --allow-expiry").err, "wrote 3 records")
 }
 
 func TestCopyCarriesTheSourcesDefaultRetention(t *testing.T) {

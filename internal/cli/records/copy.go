@@ -1,10 +1,12 @@
 package records
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/admin"
+	"github.com/kbroker/kbroker/internal/base/discard"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/output"
 	"github.com/kbroker/kbroker/internal/metadata/protection"
@@ -24,6 +27,7 @@ import (
 
 const (
 	timestampTypeKey = "message.timestamp.type"
+	logAppendTime    = "LogAppendTime"
 	// futureLimitKey limits how far timestamps may lie ahead, by default to defaultFutureLimit.
 	futureLimitKey     = "message.timestamp.after.max.ms"
 	defaultFutureLimit = time.Hour
@@ -40,6 +44,11 @@ type topicCopy struct {
 	read                   rangeFlags
 	write                  writeFlags
 	appending, repartition bool
+	// partitions is the value of --partitions, or 0.
+	partitions int
+	// keepsLess is set if the target's retention may be shorter than the source's. With the same one, the oldest records of the source
+	// are about to be deleted on both sides, which is no reason to stop.
+	keepsLess bool
 }
 
 // CopyCommand returns kbroker copy.
@@ -48,9 +57,11 @@ func CopyCommand(o command.Options) *cobra.Command {
 		Use: "copy SOURCE TARGET", Short: "Copy the records of a topic, within a cluster or to another one",
 		Args: command.Args(2, 2, "the names of two topics"),
 		Long: "Copy the committed records of a topic up to its current end, with their keys, nulls, headers, timestamps, partitions and order.\n" +
-			"The records get new offsets. A missing target is created with the source's number of partitions and its properties.\n" +
+			"The records get new offsets. A missing target is created with the source's properties and, without --partitions, its number of\n" +
+			"partitions. An existing one is refused if it would delete what the source keeps.\n" +
 			"If either topic is compacted, --repartition ends with the newest record of each key, and sorts what exceeds 32 MiB in TMPDIR.",
-		Example: "  kbroker copy orders orders-backup\n  kbroker copy orders orders --profile prod --to-profile staging --offset -1h",
+		Example: "  kbroker copy orders orders-backup\n  kbroker copy customers customers-2 --partitions 12\n" +
+			"  kbroker copy orders orders --profile prod --to-profile staging --offset -1h",
 	}
 	job := topicCopy{
 		from: newTransfer(o, c),
@@ -62,7 +73,11 @@ func CopyCommand(o command.Options) *cobra.Command {
 	job.targetCluster = job.from.TargetFlags(c)
 	c.Flags().BoolVar(&job.appending, "append", false, "write to a target that already has records")
 	c.Flags().BoolVar(&job.repartition, "repartition", false, "choose partitions by key, for a target with another number of them")
+	c.Flags().IntVar(&job.partitions, "partitions", 0, "the `number` of partitions of the target; another than the source's implies --repartition")
 	c.RunE = func(c *cobra.Command, a []string) error {
+		if c.Flags().Changed("partitions") && (job.partitions < 1 || job.partitions > math.MaxInt32) {
+			return command.Usagef("--partitions %d: want 1 to %d", job.partitions, math.MaxInt32)
+		}
 		job.source, job.target = a[0], a[1]
 		job.repartition = job.repartition || job.write.partitioner != ""
 		return job.run(c.Context())
@@ -92,6 +107,7 @@ func (j *topicCopy) run(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
+	j.repartition = j.repartition || j.partitions > 0 && j.partitions != len(source.Partitions)
 	if err := j.to.Ask(ctx, func(ctx context.Context, a *admin.Client) error { return j.prepareTarget(ctx, a, source) }); err != nil {
 		return err
 	}
@@ -103,15 +119,28 @@ func (j *topicCopy) run(ctx context.Context) error {
 		if table != nil {
 			return errors.Join(j.copyTable(ctx, spec, table, w), table.Close())
 		}
-		return j.from.readRecords(ctx, spec, func(records []*kgo.Record) error {
-			for _, rec := range records {
-				if ctx.Err() != nil {
-					return context.Cause(ctx)
-				}
-				w.send(j.copyOf(rec))
+		return j.copyRecords(ctx, spec, w, func(*kgo.Record) error { return nil })
+	})
+}
+
+// copyRecords writes the range to the target, and shows each record to observe first.
+func (j *topicCopy) copyRecords(ctx context.Context, spec *readSpec, w *topicWriter, observe func(*kgo.Record) error) error {
+	expiry := newExpiryGuard(ctx, w)
+	return j.from.readRecords(ctx, spec, func(records []*kgo.Record) error {
+		for _, rec := range records {
+			err := context.Cause(ctx)
+			if err == nil && j.keepsLess {
+				err = expiry.check(rec)
 			}
-			return nil
-		})
+			if err == nil {
+				err = observe(rec)
+			}
+			if err != nil {
+				return err
+			}
+			w.send(j.copyOf(rec))
+		}
+		return nil
 	})
 }
 
@@ -171,6 +200,9 @@ func (j *topicCopy) prepareTarget(ctx context.Context, a *admin.Client, source a
 		}
 	}
 	switch {
+	case j.partitions > 0 && j.partitions != len(target.Partitions):
+		return fmt.Errorf("the target %s exists with %s; leave out --partitions, or name a new topic", j.target,
+			output.Plural(len(target.Partitions), "partition"))
 	case !j.repartition && len(target.Partitions) != len(source.Partitions):
 		return fmt.Errorf("the source has %s and the target has %d; --repartition chooses partitions by key",
 			output.Plural(len(source.Partitions), "partition"), len(target.Partitions))
@@ -179,9 +211,28 @@ func (j *topicCopy) prepareTarget(ctx context.Context, a *admin.Client, source a
 	case !j.appending && slices.ContainsFunc(target.Partitions, func(p admin.Partition) bool { return p.End < 0 }):
 		return fmt.Errorf("the target %s may not be empty, for a leader does not answer; try again, or give --append", j.target)
 	}
-	if found, err := a.Config(ctx, kmsg.ConfigResourceTypeTopic, j.target, timestampTypeKey); err == nil &&
-		len(found) == 1 && found[0].Value != nil && *found[0].Value == "LogAppendTime" {
-		j.to.Warnf("the records lose their times, because %s has %s=LogAppendTime", j.target, timestampTypeKey)
+	return j.compareRetention(ctx, a, source.Configs)
+}
+
+// compareRetention refuses a target in which a table would expire. A retention that is only shorter is judged record by record.
+func (j *topicCopy) compareRetention(ctx context.Context, a *admin.Client, ofSource map[string]string) error {
+	entries, err := a.Config(ctx, kmsg.ConfigResourceTypeTopic, j.target, append([]string{timestampTypeKey}, retentionKeys...)...)
+	if errors.Is(err, kerr.TopicAuthorizationFailed) {
+		j.keepsLess = true // The guard then warns of old records.
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	ofTarget := admin.ConfigValues(entries)
+	if !j.write.allowExpiry && discard.LossOf(discard.PolicyKey, ofSource, ofTarget) == discard.ByRetention {
+		return fmt.Errorf("the copy would expire, because %s keeps each key for good and %s has %s; run "+
+			"'kbroker topic alter %[2]s -c cleanup.policy=compact', or give --allow-expiry",
+			j.source, j.target, discard.Describe(discard.PolicyKey, ofTarget))
+	}
+	j.keepsLess = retentionOf(ofTarget) < retentionOf(ofSource)
+	if ofTarget[timestampTypeKey] == logAppendTime {
+		j.to.Warnf("the records lose their times, because %s has %s=%s", j.target, timestampTypeKey, logAppendTime)
 	}
 	return nil
 }
@@ -236,7 +287,7 @@ func (j *topicCopy) createTarget(ctx context.Context, a *admin.Client, source ad
 		}
 	}
 	delete(configs, protection.Key)
-	spec := admin.NewTopic{Partitions: int32(len(source.Partitions)), ReplicationFactor: -1, Configs: configs}
+	spec := admin.NewTopic{Partitions: int32(cmp.Or(j.partitions, len(source.Partitions))), ReplicationFactor: -1, Configs: configs}
 	created, err := a.CreateTopics(ctx, spec, j.target)
 	if err == nil && len(created) == 0 {
 		err = errors.New("the answer does not name the topic")
@@ -248,7 +299,7 @@ func (j *topicCopy) createTarget(ctx context.Context, a *admin.Client, source ad
 	for {
 		if _, err := a.Config(ctx, kmsg.ConfigResourceTypeTopic, j.target); !errors.Is(err, kerr.UnknownTopicOrPartition) {
 			return output.Say(j.to.Err, "created topic %s with %s and replication factor %d", j.target,
-				output.Plural(len(source.Partitions), "partition"), created[0].Replicas)
+				output.Plural(int(spec.Partitions), "partition"), created[0].Replicas)
 		}
 		if err := admin.Sleep(ctx, watchdogPeriod); err != nil {
 			return err

@@ -53,19 +53,11 @@ func (j *topicCopy) planTable(ctx context.Context, described admin.Topic) (*keys
 // copyTable copies the whole range, because the target may keep old values too. A key that is in several partitions can arrive out of
 // order, so its newest record is written again at the end.
 func (j *topicCopy) copyTable(ctx context.Context, spec *readSpec, table *keys.Reducer, w *topicWriter) error {
-	err := j.from.readRecords(ctx, spec, func(records []*kgo.Record) error {
-		for _, rec := range records {
-			if ctx.Err() != nil {
-				return context.Cause(ctx)
-			}
-			if rec.Key != nil {
-				if err := table.Add(rec); err != nil {
-					return err
-				}
-			}
-			w.send(j.copyOf(rec))
+	err := j.copyRecords(ctx, spec, w, func(rec *kgo.Record) error {
+		if rec.Key == nil {
+			return nil
 		}
-		return nil
+		return table.Add(rec)
 	})
 	if err != nil {
 		return err

@@ -24,7 +24,7 @@ type expiryGuard struct {
 	w *topicWriter
 	// configs is read for the first record that brings its own timestamp, so that ordinary lines cost no request.
 	configs func() (map[string]string, error)
-	// maxAge is the result of maxAgeOf, once known is set.
+	// maxAge is the result of retentionOf, once known is set.
 	maxAge        int64
 	known, warned bool
 }
@@ -39,7 +39,7 @@ func (g *expiryGuard) check(rec *kgo.Record) error {
 	}
 	configs, unreadable := g.configs()
 	if !g.known {
-		g.maxAge, g.known = maxAgeOf(configs), true
+		g.maxAge, g.known = retentionOf(configs), true
 	}
 	age := time.Since(rec.Timestamp)
 	if unreadable != nil && age > usualRetention && !g.warned {
@@ -47,7 +47,7 @@ func (g *expiryGuard) check(rec *kgo.Record) error {
 		g.w.r.Warnf("warning: some records are more than a week old, and retention may delete them at once; the configs of %s cannot be read: %v",
 			g.w.topic, unreadable)
 	}
-	if age.Milliseconds() <= g.maxAge {
+	if age.Milliseconds() <= g.maxAge || configs[timestampTypeKey] == logAppendTime {
 		return nil
 	}
 	return fmt.Errorf("a record from %s would be deleted at once, because topic %s has %s; keep such records with "+
@@ -55,9 +55,9 @@ func (g *expiryGuard) check(rec *kgo.Record) error {
 		rec.Timestamp.UTC().Format(time.RFC3339), g.w.topic, discard.Describe(discard.RetentionTimeKey, configs))
 }
 
-// maxAgeOf returns the age in milliseconds beyond which a topic deletes a record by the timestamp that its producer gave it.
-func maxAgeOf(configs map[string]string) int64 {
-	if !discard.Deletes(configs) || configs[timestampTypeKey] == "LogAppendTime" {
+// retentionOf returns the age in milliseconds beyond which a topic deletes a record.
+func retentionOf(configs map[string]string) int64 {
+	if !discard.Deletes(configs) {
 		return discard.NoLimit
 	}
 	return discard.LimitOf(configs[discard.RetentionTimeKey])

@@ -117,7 +117,7 @@ func TestTableWarnsOfValuesThatItsProducersWouldMiss(t *testing.T) {
 func TestTableKeepsItsOldValuesWhenItIsRepartitioned(t *testing.T) {
 	withTables(t, func(s tableSite) {
 		s.run(0, "topic create t -p 3 -c min.compaction.lag.ms=1d"+asTable)
-		s.run(0, "topic create archive -p 5")
+		s.run(0, "topic create archive -p 5 -c retention.ms=-1")
 		s.write("t", placement.Java, 100, "old", 0)
 		s.write("t", placement.Java, 100, "new", 0)
 		s.run(0, "copy t archive --repartition", "wrote 200 records")
@@ -240,6 +240,40 @@ func TestRecordsThatRetentionHasPassedAreNotLoaded(t *testing.T) {
 		s.run(0, "acl create --allow-principal User:* --operation write --topic unreadable")
 		require.Equal(s, 1, strings.Count(s.run(0, "produce unreadable"+file, "wrote 10 records"), "retention may delete them"))
 	}, harness.WithAuthorizer, harness.OpenWithoutACLs)
+}
+
+func TestTableIsNotCopiedIntoATopicThatDeletesIt(t *testing.T) {
+	withTables(t, func(s tableSite) {
+		s.run(0, "topic create t -p 3"+asTable)
+		s.run(0, "topic create made scratch -p 12")
+		s.write("t", placement.Librdkafka, tableKeys, "v", month)
+		refusal := s.run(1, "copy t made --repartition", "the copy would expire", "cleanup.policy=delete with retention.ms=604800000")
+		s.Follow(refusal, "topic alter [^']+")
+		s.runQuietly("copy t made --repartition")
+		s.runQuietly("copy t scratch --repartition --allow-expiry")
+		s.run(0, "copy t wide --partitions 12", "created topic wide with 12 partitions")
+		s.run(1, "copy t wide --partitions 5 --append", "exists with 12 partitions")
+		s.run(2, "copy t none --partitions 0", "want 1 to")
+		time.Sleep(3 * time.Second)
+		for _, topic := range []string{"made", "wide"} {
+			s.requireValues(topic, map[string]int{"v": tableKeys})
+			s.write(topic, placement.Librdkafka, tableKeys, "-", 0)
+			s.requireValues(topic, map[string]int{})
+		}
+	})
+}
+
+func TestStreamIsCopiedOnlyAsFarBackAsItsTargetKeepsIt(t *testing.T) {
+	withTables(t, func(s tableSite) {
+		s.run(0, "topic create stream same -p 1")
+		s.run(0, "topic create short -p 1 -c retention.ms=1d")
+		s.write("stream", placement.Java, 5, "overdue", month)
+		s.write("stream", placement.Java, 5, "new", 0)
+		s.run(0, "copy stream same", "wrote 10 records")
+		s.run(0, "copy stream created", "wrote 10 records")
+		s.run(1, "copy stream short", "would be deleted at once", "retention.ms=86400000")
+		s.run(0, "copy stream short --offset -1h", "wrote 5 records")
+	}, "log.retention.check.interval.ms=3600000")
 }
 
 func TestTableLossesAreCountedAndCanBeTakenBack(t *testing.T) {

@@ -141,7 +141,8 @@ func correctRecordsAndKeys(s *harness.Story) {
 		{Line: `produce keyed --format json <<< {"key":"far"}`, Code: 1, Says: `a tombstone has "value":null`},
 		{Line: `produce keyed --format json --acks 1 <<< {"key":"far","value":null}`, Code: 0, Says: ""}, {Line: "key get keyed far", Code: 3, Says: ""},
 		{Line: "copy keyed copied", Code: 1, Says: "--append adds to it"}, {Line: "copy keyed copied --append --acks 1", Code: 0, Says: ""}, {Line: "key get copied wide --format value", Code: 0, Says: utf16},
-		{Line: "copy keyed plain", Code: 1, Says: "--repartition chooses"}, {Line: "copy keyed plain --repartition", Code: 0, Says: ""}, {Line: "key get plain large", Code: 0, Says: large},
+		{Line: "copy keyed plain", Code: 1, Says: "--repartition chooses"}, {Line: "copy keyed plain --repartition", Code: 1, Says: "or give --allow-expiry"},
+		{Line: "copy keyed plain --repartition --allow-expiry", Code: 0, Says: ""}, {Line: "key get plain large", Code: 0, Says: large},
 
 		{Line: "produce keyed --key a --partition 1 <<< 3", Code: 0, Says: ""}, {Line: "consume keyed --table", Code: 0, Says: "in several partitions"},
 		{Line: "kbroker key get… keyed a", Code: 0, Says: "the key is in several partitions"},

@@ -50,7 +50,7 @@ func (l *loader) readEnv(env []string) {
 		case strings.HasPrefix(name, envPrefix) && !notKeys[name] && len(name) > len(envPrefix):
 			key := keyOfVariable(name)
 			l.sources.setVariable(key, val, name)
-			l.configured = l.configured || lookupBrokerKey(key) != nil && !sharedWithClients.MatchString(key)
+			l.configured = l.configured || (lookupBrokerKey(key) != nil && !sharedWithClients.MatchString(key))
 		}
 	}
 	if l.variables[bitnamiPrefix+"LISTENERS"] == "" {

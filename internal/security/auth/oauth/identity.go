@@ -35,7 +35,7 @@ func (v *Validator) identify(all map[string]any, expires time.Time) (_ *sasl.Ide
 	case id.User == "":
 		return nil, fmt.Errorf("the token has no user in its claim %q: check sasl.oauthbearer.sub.claim.name, "+
 			"or for a service account sasl.oauthbearer.fallback.sub.claim.name", v.SubjectClaim)
-	case id.UnverifiedEmail && (v.RequireVerifiedEmail || all["email_verified"] != nil && !v.AllowUnverifiedEmail):
+	case id.UnverifiedEmail && (v.RequireVerifiedEmail || (all["email_verified"] != nil && !v.AllowUnverifiedEmail)):
 		return nil, fmt.Errorf("the address %.256q is not verified: verify it at the provider, whose tokens must then have "+
 			"email_verified=true (sasl.oauthbearer.verified.email.required)", id.User)
 	}

@@ -111,6 +111,15 @@ var erasureRequests = []erasureRequest{
 		exception: "--strict refuses at every warning, also at those that a later release adds",
 	},
 	{
+		name: "an order with the person's number as its key", level: 5, command: "key", selector: "--field id=1004",
+		records: recordsOf(`{"id":1004}=theirs`), beside: recordsOf(`{"id":1004}=kept`), want: "exit 2, data stay",
+	},
+	{
+		name: "two tables that share the person's id", level: 5, command: "key", selector: "--field id=1004",
+		records: recordsOf(`{"id":1004}=theirs`), beside: recordsOf(`{"id":1004}=theirs`), want: "exit 2, data stay",
+		exception: "they cannot be told from customers and orders, so they need --ignore types",
+	},
+	{
 		name: "an audit after an unrelated erasure", level: 6, command: "key", selector: "alice",
 		records: people, beside: recordsOf("=unrelated", "bob=kept"),
 		after: "record erase TOPIC-beside --offset 0:0 --yes --wait", want: "exit 0",

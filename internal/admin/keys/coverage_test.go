@@ -119,7 +119,7 @@ func TestAnIDInValuesMayNameSeveralThings(t *testing.T) {
 			f := collector.conclude(false, false)
 			f.Topic, topics = name, append(topics, f)
 		}
-		assert.Len(t, sharedIDs(topics), warnings, field)
+		assert.Len(t, sharedIDs(topics, Refuses), warnings, field)
 	}
 }
 

@@ -24,6 +24,6 @@
 //	keys.Q8  Each record that was read is in one of the Counts. One that does not match, is not somebody else's, and has the id as a
 //	    whole word is also one of the Mentions (standing.go). A mention is never erased, and stops only a strict request.
 //	keys.Q9  No search sees erased records, so every receipt and verdict needs those of its topics to have left all copies.
-//	keys.Q10 A request that was a right success in a release stays one. A new doubt warns, and stops only a strict request. The table
-//	    in test/upgrade/erasurerequests_test.go checks that against each release.
+//	keys.Q10 A request that was a right success in a release stays one. A new doubt warns, and stops only a strict request, unless going on
+//	    can erase another person's data. The table in test/upgrade/erasurerequests_test.go checks that against each release.
 package keys

@@ -118,7 +118,7 @@ func (r *Request) find(ctx context.Context, c catalog, names []string, why purpo
 		}
 		topics = append(topics, f)
 	}
-	doubts := sharedIDs(topics)
+	doubts := sharedIDs(topics, r.sharedIDEffect())
 	if r.Topic != "" {
 		doubts[r.Topic] = topicsTakenForKeys(r.Selector, r.sumUp(topics).NotFound, c.topics)
 	}

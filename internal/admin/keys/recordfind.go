@@ -127,7 +127,7 @@ func (r *RecordRequest) find(ctx context.Context, names []string) (*RecordFindin
 		all.Topics, asKeys = append(all.Topics, f), append(asKeys, &TopicFindings{Topic: name, Matches: f.asKeys})
 	}
 	raiseAbsences(all.Topics, len(r.Records))
-	shared := sharedIDs(asKeys)
+	shared := sharedIDs(asKeys, r.Request.sharedIDEffect())
 	for _, f := range all.Topics {
 		f.Doubts = r.weigh(append(f.Doubts, shared[f.Topic]...))
 		all.Found += f.Found

@@ -42,6 +42,9 @@ type Request struct {
 	Ignore  []DoubtKind
 	Expect  int
 	Caution Caution
+	// UserChoosesTopics is set if nothing is erased unless the user picks topics from the findings. An id that may name something else in
+	// one of them then needs no refusal.
+	UserChoosesTopics bool
 	// Reference goes into the receipt and the audit log.
 	Reference string
 

@@ -29,9 +29,16 @@ func severalTypes(matches []*Match) (doubts []Doubt) {
 	return doubts
 }
 
+func (r *Request) sharedIDEffect() Effect {
+	if r.UserChoosesTopics {
+		return Warns
+	}
+	return Refuses
+}
+
 // sharedIDs returns a doubt for each topic in which a value is the whole key of one thing, while in another topic it is that of
-// another. Order 1004 is not customer 1004.
-func sharedIDs(topics []*TopicFindings) map[string][]Doubt {
+// another. Order 1004 is not customer 1004, and erasing it cannot be undone.
+func sharedIDs(topics []*TopicFindings, effect Effect) map[string][]Doubt {
 	type use struct{ identity, topic string }
 	first, shared, doubts := map[int]use{}, map[int]bool{}, map[string][]Doubt{}
 	each := func(visit func(f *TopicFindings, m *Match, value int)) {
@@ -54,7 +61,7 @@ func sharedIDs(topics []*TopicFindings) map[string][]Doubt {
 	})
 	each(func(f *TopicFindings, m *Match, value int) {
 		if shared[value] && m.Values > 0 && doubts[f.Topic] == nil {
-			doubts[f.Topic] = []Doubt{{Kind: DoubtTypes, Effect: Warns, Examples: []keyview.View{m.Key},
+			doubts[f.Topic] = []Doubt{{Kind: DoubtTypes, Effect: effect, Examples: []keyview.View{m.Key},
 				Message: "the same id is a whole key in another topic, so it may name something else here, such as another person's order"}}
 		}
 	})

@@ -40,7 +40,7 @@ func keyFind(o command.Options) *cobra.Command {
 }
 
 func (r *transfer) findKeys(ctx context.Context, f *searchFlags, args []string) error {
-	s, err := r.openSearch(ctx, f, args, keys.Request{})
+	s, err := r.openSearch(ctx, f, args, keys.Request{UserChoosesTopics: true})
 	if err != nil {
 		return err
 	}

@@ -39,7 +39,7 @@ func recordFind(o command.Options) *cobra.Command {
 }
 
 func (r *transfer) findRecords(ctx context.Context, f *recordSearchFlags, args []string) error {
-	s, err := r.openRecordSearch(ctx, f, args, keys.Request{})
+	s, err := r.openRecordSearch(ctx, f, args, keys.Request{UserChoosesTopics: true})
 	if err != nil {
 		return err
 	}

@@ -45,7 +45,7 @@ func (c *call) keyRequest(ctx context.Context, in *keySelection) (_ *keys.Reques
 		}
 	}
 	r := &keys.Request{Client: admin.New(c.session.client), Topic: c.name, Ignore: in.Ignore, Reference: in.Reference,
-		Patience: lookupTimeout, MaxBatchBytes: browse.MaxBatchBytes, MaxMatches: maxMatches}
+		Patience: lookupTimeout, MaxBatchBytes: browse.MaxBatchBytes, MaxMatches: maxMatches, UserChoosesTopics: true}
 	if r.Selector, err = keyview.NewSelector(query); err != nil {
 		if in.Schema != nil {
 			err = quotesRecord{err}

@@ -213,14 +213,15 @@ func TestAnOrderIsNotACustomer(t *testing.T) {
 		}
 		const both, warning = `key erase --topics shop\..* --field id=1004`, "shop.orders: the same id is a whole key in another topic"
 		c.ExpectCommand(2, both, "(shop.public.customers.Key)", "(shop.public.orders.Key)", warning)
-		c.ExpectCommand(2, both+" --yes --strict", "nothing was erased", warning)
+		c.ExpectCommand(2, both+" --yes", "nothing was erased", warning, "add --ignore types")
+		c.ExpectCommand(0, `key find --topics shop\..* --field id=1004`, warning)
 
 		eraseInto(c, file, 0, "shop.orders --value-field customer_id=1003", "Erased 0 keys in 1 topic. Removed older values of 1 other key.")
 		eraseInto(c, file, 0, "shop.orders --value-field customer_id=1004", "Erased 3 keys in 1 topic.")
 		c.ExpectCommand(0, "key verify "+file+" --value-field customer_id=1004")
 		c.ExpectCommand(3, "key verify "+file+" --field customer_id=1004")
 		c.ExpectCommand(0, "key find shop.orders --value-field after.customer_id=1001", `{"id":1004}`)
-		c.ExpectCommand(0, both+" --yes --wait", warning, "Erased 2 keys in 2 topics.")
+		c.ExpectCommand(0, both+" --yes --wait --ignore types", "Erased 2 keys in 2 topics.")
 	})
 }
 

@@ -17,7 +17,9 @@ const (
 	// releasedOptions sets values that the released chart has, and newerOptions the others.
 	releasedOptions = "--values=testdata/values.yaml"
 	newerOptions    = "--values=testdata/newer-values.yaml"
-	securedExample  = chartDir + "/examples/secured.yaml"
+	// withoutLogin lets the external listener of releasedOptions pass. newerOptions includes it.
+	withoutLogin   = "--set=external.allowWithoutLogin=true"
+	securedExample = chartDir + "/examples/secured.yaml"
 )
 
 // helm returns the command line that applies lint or template to the packaged chart. Neither contacts a cluster.
@@ -45,7 +47,7 @@ func TestChartPassesLintAndKubernetesSchemas(t *testing.T) {
 		return err
 	}
 	run(t, helm(t, "lint", "--strict")...)
-	run(t, helm(t, "lint", "--strict", releasedOptions, "--set=podMonitor.enabled=true")...)
+	run(t, helm(t, "lint", "--strict", releasedOptions, withoutLogin, "--set=podMonitor.enabled=true")...)
 	plain := run(t, helm(t, "template")...)
 	require.Contains(t, plain, `image: "kbroker:`+*version+`"`)
 	require.Contains(t, plain, "kind: PodDisruptionBudget")
@@ -73,17 +75,32 @@ func TestChartKeepsTheKeysOfTheStoreOutOfItsConfigMap(t *testing.T) {
 func TestChartRefusesBadValues(t *testing.T) {
 	distCheckOnly(t)
 	for flags, want := range map[string]string{
-		"--set=replicas=1":                           "set both to 1",
-		"--set=maintenance={kbroker-7}":              "but the pods are",
-		"--set=initialControllers=5":                 "cannot shrink the quorum",
-		"--set=provisioning.users[0].name=shop":      "passwordSecret",
-		"--set=external.services.3.loadBalancerIP=x": "names broker 3",
-		"--set=replicaCount=5":                       "replicaCount",
-		"--set=external.addresses={a.invalid:1}":     "one host:port for each",
-		releasedOptions + " --kube-version=1.34.0":   "needs Kubernetes 1.35",
+		"--set=replicas=1":                                              "set both to 1",
+		"--set=maintenance={kbroker-7}":                                 "but the pods are",
+		"--set=initialControllers=5":                                    "cannot shrink the quorum",
+		"--set=provisioning.users[0].name=shop":                         "passwordSecret",
+		"--set=external.services.3.loadBalancerIP=x":                    "names broker 3",
+		"--set=replicaCount=5":                                          "replicaCount",
+		"--set=external.addresses={a.invalid:1}":                        "one host:port for each",
+		releasedOptions + " " + withoutLogin + " --kube-version=1.34.0": "needs Kubernetes 1.35",
 	} {
 		_, err := try(t, helm(t, "template", strings.Fields(flags)...)...)
 		assert.ErrorContains(t, err, want)
+	}
+}
+
+func TestChartPublishesAnOpenClusterOnlyByADecision(t *testing.T) {
+	distCheckOnly(t)
+	const published, ofOne = "--set=external.addresses={a.invalid:1,b.invalid:1,c.invalid:1}", "--set=external.services.0.loadBalancerSourceRanges={192.0.2.0/24}"
+	for flags, exposed := range map[string]string{"": "a.invalid", "--set=networkPolicy.enabled=true": "a.invalid", ofOne: "b.invalid"} {
+		_, err := try(t, helm(t, "template", append(strings.Fields(flags), published)...)...)
+		assert.ErrorContains(t, err, "no login, so anyone who reaches "+exposed)
+	}
+	for _, remedy := range []string{
+		withoutLogin, "--set=security.tlsSecret=any", "--set=external.loadBalancerSourceRanges={192.0.2.0/24}", "--set=external.type=ClusterIP",
+		"--set=networkPolicy.enabled=true,networkPolicy.external[0].ipBlock.cidr=192.0.2.0/24",
+	} {
+		run(t, helm(t, "template", published, remedy)...)
 	}
 }
 

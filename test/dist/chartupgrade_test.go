@@ -24,13 +24,13 @@ func TestChartUpgradesTheReleasedOne(t *testing.T) {
 
 	ownTmp := "--set=volumes[0].name=tmp,volumes[0].emptyDir.medium=Memory,volumeMounts[0].name=tmp,volumeMounts[0].mountPath=/tmp"
 	for _, values := range []string{"--set=replicas=3", releasedOptions, ownTmp} {
-		template := func(chart string) map[string]manifest {
-			return parseManifests(t, run(t, helmProgram(t), "template", "kbroker", chart, "--kube-version=1.35.0", values))
+		template := func(chart string, more ...string) map[string]manifest {
+			return parseManifests(t, run(t, append([]string{helmProgram(t), "template", "kbroker", chart, "--kube-version=1.35.0", values}, more...)...))
 		}
 		before := template(released)
 		delete(before["StatefulSet/kbroker"].fields["spec"].(map[string]any), "template")
 		for _, chart := range []string{current, reusing} {
-			after := template(chart)
+			after := template(chart, withoutLogin) // That is the step which the changelog asks for.
 			require.Subset(t, slices.Collect(maps.Keys(after)), slices.Collect(maps.Keys(before)))
 			delete(after["StatefulSet/kbroker"].fields["spec"].(map[string]any), "template")
 			for name := range before {

@@ -57,9 +57,6 @@ func TestSecured(t *testing.T) {
 func TestExternalServices(t *testing.T) {
 	n := newNamespace(t)
 	n.write("values.yaml", n.deploy.Listing("Clients outside Kubernetes")...)
-	const warning = `helm install kbroker "$CHART" --values values.yaml --dry-run=client $flags >printed; grep -c 'WARNING.*no login' printed || true`
-	require.Equal(t, "1\n", n.run(warning))
-	require.Equal(t, "0\n", n.run("flags=--set=security.tlsSecret=any; "+warning))
 	services := n.run(`helm template kbroker "$CHART" --values values.yaml --set 'external.services.2.loadBalancerSourceRanges={198.51.100.0/24}' \
 		--show-only templates/services.yaml | kubectl create --dry-run=server -f - \
 		-o 'jsonpath={.metadata.name} {.metadata.annotations.*} {.spec.loadBalancerSourceRanges[*]};'`)

@@ -6,3 +6,4 @@ serviceAccount: {create: true, annotations: {example.com/role: broker}}
 networkPolicy: {enabled: true}
 sidecars: [{name: shipper, image: shipper}]
 schemaRegistry: {enabled: true}
+external: {allowWithoutLogin: true}

@@ -114,8 +114,11 @@ racks:
 
 external:
   # One host:port for each pod, at which clients outside Kubernetes reach it. Each gets a Service of its own; point the hosts at
-  # these. With NodePort, the port is the node port. Secure the EXTERNAL listener first, with `security` or `config`.
+  # these. With NodePort, the port is the node port.
   addresses: []
+  # The chart publishes the brokers only if the EXTERNAL listener has a login, or if source ranges or networkPolicy.external limit
+  # who reaches it. Set this if something else does, such as a private network.
+  allowWithoutLogin: false
   type: LoadBalancer
   # These go into all of the Services.
   annotations: {}

@@ -22,6 +22,19 @@
 {{- if and $ranges (ne .Values.external.type "LoadBalancer") }}
   {{- fail "loadBalancerSourceRanges needs external.type=LoadBalancer; for other types, use networkPolicy.external" }}
 {{- end }}
+{{- $settings := include "kbroker.properties" (list . "kbroker" 0) }}
+{{- $external := regexFind "(?m)^listener.security.protocol.map=.*" $settings | upper | regexFind "EXTERNAL:[A-Z_]+" | trimPrefix "EXTERNAL:" }}
+{{- $byCertificate := and (eq $external "SSL") (regexMatch "(?m)^(listener.name.external.)?ssl.client.auth=required" $settings) }}
+{{- $byPolicy := and (.Values.networkPolicy).enabled .Values.networkPolicy.external }}
+{{- /* A Service of the type ClusterIP publishes nothing. */}}
+{{- if not (or (hasPrefix "SASL" $external) $byCertificate $byPolicy .Values.external.allowWithoutLogin (eq .Values.external.type "ClusterIP")) }}
+  {{- range $id, $address := .Values.external.addresses }}
+    {{- $own := get ($.Values.external.services | default dict) (toString $id) | default dict }}
+    {{- if not (mergeOverwrite (deepCopy $.Values.external) $own).loadBalancerSourceRanges }}
+      {{- fail (printf "the external listener has no login, so anyone who reaches %s could read and delete your data: install with security.tlsSecret, limit who reaches it with external.loadBalancerSourceRanges or networkPolicy.external, or set external.allowWithoutLogin=true" $address) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
 {{- if and (.Values.security).caSecret (not .Values.security.tlsSecret) }}
   {{- fail "security.caSecret needs security.tlsSecret" }}
 {{- end }}

@@ -2,72 +2,139 @@ package records
 
 import (
 	"context"
+	"fmt"
+	"maps"
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/admin/compaction"
+	"github.com/kbroker/kbroker/internal/base/discard"
+	"github.com/kbroker/kbroker/internal/base/model"
 )
 
-// warnOfCompactedPast warns if compaction has gone beyond --until. A key that was overwritten after that point has then lost its
-// older value, and is missing from the range altogether.
-func (r *transfer) warnOfCompactedPast(ctx context.Context, a *admin.Client, spec *readSpec, topic string) {
-	const consequence = "the keys that were overwritten or deleted after it can be missing; min.compaction.lag.ms keeps old values"
-	if !spec.bounded() || spec.until == (logBound{kind: boundLatest}) {
-		return
+// offsetRange is the part of a partition from one offset up to, but without, another.
+type offsetRange struct{ from, to int64 }
+
+// offsetRanges has a range for each of some partitions.
+type offsetRanges map[model.TopicPartition]offsetRange
+
+// compactedPast returns why the ranges that a read has covered may lack keys, or nil. Once compaction has gone beyond --until, a key
+// that was overwritten after that point has lost its older value, and is missing from the range altogether.
+//
+// Every removed record leaves a gap in the offsets, so a range without gaps is complete, whatever a replica remembers. Gaps are
+// harmless only if compaction is known to have stayed before --until.
+func (r *transfer) compactedPast(ctx context.Context, spec *readSpec, read offsetRanges) error {
+	const consequence = "so the keys that were overwritten or deleted after it can be missing; min.compaction.lag.ms keeps old values"
+	if len(read) == 0 || spec.until == (logBound{kind: boundLatest}) {
+		return nil
 	}
+	cl, err := r.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	byTopic := map[string]offsetRanges{}
+	for tp, covered := range read {
+		if byTopic[tp.Topic] == nil {
+			byTopic[tp.Topic] = offsetRanges{}
+		}
+		byTopic[tp.Topic][tp] = covered
+	}
+	suspects, isPassed := offsetRanges{}, map[model.TopicPartition]bool{}
+	for topic, ranges := range byTopic {
+		r.keepSuspects(ctx, admin.New(cl), topic, ranges, isPassed)
+		maps.Copy(suspects, ranges)
+	}
+	withGaps, err := r.findGaps(ctx, suspects)
+	if err != nil {
+		return fmt.Errorf("compaction may have passed --until, %s; the check has failed: %w", consequence, err)
+	}
+	if len(withGaps) == 0 {
+		return nil
+	}
+	verb, names := "may have", make([]string, len(withGaps))
+	for i, tp := range withGaps {
+		names[i] = tp.String()
+		if isPassed[tp] {
+			verb = "has"
+		}
+	}
+	return fmt.Errorf("compaction %s passed --until in %s, %s", verb, admin.AbridgePartitions(names), consequence)
+}
+
+// keepSuspects shrinks the ranges of a topic to the parts in which a gap can mean a missing key. It notes in isPassed where a replica
+// reports that it has compacted beyond the range.
+func (r *transfer) keepSuspects(ctx context.Context, a *admin.Client, topic string, ranges offsetRanges, isPassed map[model.TopicPartition]bool) {
 	ctx, cancel := context.WithTimeout(ctx, min(r.Timeout, lookupPatience))
 	defer cancel()
-	if !readTableFacts(ctx, a, topic).compacted {
+	if facts := readTableFacts(ctx, a, topic); !facts.compacted && facts.policyErr == nil && facts.partitions() > 0 {
+		clear(ranges)
 		return
 	}
-	stops := stopsWithinLog(ctx, a, spec, topic)
-	states, _ := compaction.Describe(ctx, a, topic) // Apache Kafka does not tell, which gives the second warning.
+	// Each of these may be unknown, which only leaves more to look at. Apache Kafka does not tell how far it has compacted.
+	ends, _ := a.Kadm.ListCommittedOffsets(ctx, topic)
+	entries, _ := a.Config(ctx, kmsg.ConfigResourceTypeTopic, topic, discard.CompactionLagKey)
+	since := time.Now()
+	if lag := discard.LimitOf(admin.ConfigValues(entries)[discard.CompactionLagKey]); lag < discard.NoLimit {
+		since = time.UnixMilli(since.UnixMilli() - lag)
+	}
+	young, _ := admin.OffsetsAfter(ctx, a.Kadm, since, []string{topic})
+	states, _ := compaction.Describe(ctx, a, topic)
 	compactedBelow := map[int32]int64{}
 	for _, s := range states {
-		if len(s.Replicas) > 0 && s.Replicas[0].CleanUpTo >= 0 {
-			compactedBelow[s.Partition] = s.Replicas[0].CleanUpTo
+		for _, replica := range s.Replicas { // A new replica reports 0, although it has copied a compacted log.
+			compactedBelow[s.Partition] = max(compactedBelow[s.Partition], replica.CleanUpTo)
 		}
 	}
-	var passed, unknown []string
-	for partition, stop := range stops {
-		if below, known := compactedBelow[partition]; !known {
-			unknown = append(unknown, admin.PartitionName(topic, partition))
-		} else if below > stop {
-			passed = append(passed, admin.PartitionName(topic, partition))
+	for tp, covered := range ranges {
+		firstYoung, below := admin.OffsetOf(young, topic, tp.Partition), compactedBelow[tp.Partition]
+		switch {
+		case covered.to == admin.OffsetOf(ends, topic, tp.Partition):
+			delete(ranges, tp)
+		case below > covered.to:
+			isPassed[tp] = true
+		case firstYoung >= 0 && firstYoung <= covered.to, below == covered.to:
+			delete(ranges, tp)
+		default:
+			ranges[tp] = offsetRange{max(covered.from, below), covered.to}
 		}
-	}
-	if len(passed) > 0 {
-		r.Warnf("warning: compaction has passed --until in %s, so %s", admin.AbridgePartitions(passed), consequence)
-	}
-	if len(unknown) > 0 {
-		r.Warnf("warning: compaction may have passed --until in %s, so %s", admin.AbridgePartitions(unknown), consequence)
 	}
 }
 
-// stopsWithinLog returns the offset of --until for each selected partition that has offsets on both sides of it.
-func stopsWithinLog(ctx context.Context, a *admin.Client, spec *readSpec, topic string) map[int32]int64 {
-	starts, ends, _ := admin.OffsetRanges(ctx, a.Kadm, []string{topic}) // The reader reports leaders that do not answer.
-	var byTime kadm.ListedOffsets
-	if spec.until.kind == boundTime {
-		byTime, _ = admin.OffsetsAfter(ctx, a.Kadm, time.UnixMilli(spec.until.n), []string{topic})
+// findGaps returns the partitions that lack an offset of their range. It reads aborted records and markers too, which have offsets.
+func (r *transfer) findGaps(ctx context.Context, ranges offsetRanges) (withGaps []model.TopicPartition, err error) {
+	if len(ranges) == 0 {
+		return nil, nil
 	}
-	stops := map[int32]int64{}
-	for partition, end := range ends[topic] {
-		stop := spec.until.n
-		switch spec.until.kind {
-		case boundTime:
-			stop = admin.OffsetOf(byTime, topic, partition)
-		case boundLatest:
-			stop += end.Offset
-		default:
-		}
-		selected := len(spec.partitions) == 0 || slices.Contains(spec.partitions, partition)
-		if selected && stop > admin.OffsetOf(starts, topic, partition) && stop < end.Offset {
-			stops[partition] = stop
+	spec := &readSpec{ranges: ranges, until: logBound{kind: boundOffset}, markers: true, patience: r.Timeout}
+	undecided := maps.Clone(ranges)
+	for tp := range ranges {
+		if !slices.Contains(spec.topics, tp.Topic) {
+			spec.topics = append(spec.topics, tp.Topic)
 		}
 	}
-	return stops
+	_, err = r.readRecords(ctx, spec, func(records []*kgo.Record) error {
+		for _, rec := range records {
+			tp := model.TopicPartition{Topic: rec.Topic, Partition: rec.Partition}
+			switch rest, open := undecided[tp]; {
+			case !open:
+			case rec.Offset != rest.from:
+				withGaps = append(withGaps, tp)
+				delete(undecided, tp)
+			case rec.Offset+1 == rest.to:
+				delete(undecided, tp)
+			default:
+				undecided[tp] = offsetRange{rest.from + 1, rest.to}
+			}
+		}
+		if len(undecided) == 0 {
+			return errReadComplete
+		}
+		return nil
+	})
+	return slices.AppendSeq(withGaps, maps.Keys(undecided)), err
 }

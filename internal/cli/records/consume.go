@@ -121,12 +121,19 @@ func (r *transfer) consume(ctx context.Context, f *consumeFlags, topics []string
 	if f.table {
 		return r.printTable(ctx, spec, out)
 	}
-	return r.readRecords(ctx, spec, func(records []*kgo.Record) error {
+	read, err := r.readRecords(ctx, spec, func(records []*kgo.Record) error {
 		for _, rec := range records {
 			r.meter.count(rec)
 		}
 		return out.printAll(ctx, records)
 	})
+	if err != nil {
+		return err
+	}
+	if doubt := r.compactedPast(ctx, spec, read); doubt != nil {
+		r.Warnf("warning: %v", doubt)
+	}
+	return nil
 }
 
 func havePartitions(topics []kadm.TopicDetail, partitions []int32) error {

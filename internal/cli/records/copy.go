@@ -59,7 +59,8 @@ func CopyCommand(o command.Options) *cobra.Command {
 		Long: "Copy the committed records of a topic up to its current end, with their keys, nulls, headers, timestamps, partitions and order.\n" +
 			"The records get new offsets. A missing target is created with the source's properties and, without --partitions, its number of\n" +
 			"partitions. An existing one is refused if it would delete what the source keeps.\n" +
-			"If either topic is compacted, --repartition ends with the newest record of each key, and sorts what exceeds 32 MiB in TMPDIR.",
+			"If either topic is compacted, --repartition ends with the newest record of each key, and sorts what exceeds 32 MiB in TMPDIR.\n" +
+			"The exit code is 4 if compaction may have passed --until, because the copy then lacks keys.",
 		Example: "  kbroker copy orders orders-backup\n  kbroker copy customers customers-2 --partitions 12\n" +
 			"  kbroker copy orders orders --profile prod --to-profile staging --offset -1h",
 	}
@@ -126,7 +127,7 @@ func (j *topicCopy) run(ctx context.Context) error {
 // copyRecords writes the range to the target, and shows each record to observe first.
 func (j *topicCopy) copyRecords(ctx context.Context, spec *readSpec, w *topicWriter, observe func(*kgo.Record) error) error {
 	expiry := newExpiryGuard(ctx, w)
-	return j.from.readRecords(ctx, spec, func(records []*kgo.Record) error {
+	read, err := j.from.readRecords(ctx, spec, func(records []*kgo.Record) error {
 		for _, rec := range records {
 			err := context.Cause(ctx)
 			if err == nil && j.keepsLess {
@@ -142,6 +143,10 @@ func (j *topicCopy) copyRecords(ctx context.Context, spec *readSpec, w *topicWri
 		}
 		return nil
 	})
+	if err == nil {
+		w.incomplete = j.from.compactedPast(ctx, spec, read)
+	}
+	return err
 }
 
 func (j *topicCopy) copyOf(rec *kgo.Record) *kgo.Record {

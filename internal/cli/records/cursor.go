@@ -132,6 +132,17 @@ func (s *readState) interrupted(spec *readSpec) error {
 	return s.unread(errRecordsAhead)
 }
 
+// finished returns the ranges that have been read to their end, except for empty ones.
+func (s *readState) finished() offsetRanges {
+	ranges := offsetRanges{}
+	for tp, c := range s.cursors {
+		if c.done() && c.first != unresolved && c.first < c.stop {
+			ranges[tp] = offsetRange{c.first, c.stop}
+		}
+	}
+	return ranges
+}
+
 // extent returns how many offsets were read, and how many there are up to --until.
 func (s *readState) extent() (done, total int64) {
 	for _, c := range s.cursors {

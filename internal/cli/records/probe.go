@@ -29,6 +29,7 @@ type partitionQuery struct {
 	topicID    [16]byte
 	from       logBound
 	seen       int64 // the cursor's position when the survey began
+	first      int64 // where the range begins, if this survey has found that out; a probe can move next beyond it
 	next, stop int64
 	caughtUp   bool
 	// held is set if the read ends at an open transaction, and would go on without it.
@@ -100,6 +101,7 @@ func (t *topicReader) resolveBounds(ctx context.Context, leader *kgo.Broker, que
 	for tp, q := range open {
 		if q.err == nil && q.next == unresolved {
 			q.next = q.from.offsetIn(starts[tp], ends[tp], byTime[q.from][tp])
+			q.first = q.next
 		}
 		if q.err == nil && t.bounded() && q.stop == unresolved {
 			q.stop = min(t.until.offsetIn(starts[tp], ends[tp], byTime[t.until][tp]), ends[tp])
@@ -157,8 +159,8 @@ func (t *topicReader) probe(ctx context.Context, leader *kgo.Broker, queries par
 			if q == nil {
 				continue
 			}
-			fetched, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: q.next, IsolationLevel: level},
-				&topic.Partitions[i], decompressor, nil)
+			fetched, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: q.next, IsolationLevel: level,
+				KeepControlRecords: t.markers}, &topic.Partitions[i], decompressor, nil)
 			switch {
 			case fetched.Err != nil:
 				q.err = fetched.Err

@@ -89,10 +89,13 @@ type readSpec struct {
 	partitions  []int32        // empty for all
 	from, until logBound
 	committed   bool
-	group       string
-	count       int           // 0 for no limit
-	idle        time.Duration // 0 for no limit
-	patience    time.Duration // how long a partition may be unreadable; 0 for no limit
+	// ranges, if set, replaces partitions and the offsets of from and until. With markers, those of transactions count as records.
+	ranges   offsetRanges
+	markers  bool
+	group    string
+	count    int           // 0 for no limit
+	idle     time.Duration // 0 for no limit
+	patience time.Duration // how long a partition may be unreadable; 0 for no limit
 	// onlyNew is set if the user has said nothing about where to begin or end, and may expect the records that exist.
 	onlyNew bool
 }

@@ -40,18 +40,16 @@ type topicReader struct {
 }
 
 // readRecords passes records to deliver, in order within a partition. A group commits only what deliver has accepted.
-func (r *transfer) readRecords(ctx context.Context, spec *readSpec, deliver func([]*kgo.Record) error) (err error) {
+// The result has the partitions that were read up to --until.
+func (r *transfer) readRecords(ctx context.Context, spec *readSpec, deliver func([]*kgo.Record) error) (_ offsetRanges, err error) {
 	t := &topicReader{readSpec: spec, r: r}
 	if t.surveyor, err = r.Connect(ctx, kgo.MetadataMinAge(metadataMinAge)); err != nil {
-		return err
+		return nil, err
 	}
 	defer t.surveyor.Close()
 	topics, err := t.checkTopics(ctx)
 	if err != nil {
-		return command.Explain(err)
-	}
-	for _, name := range topics.Names() {
-		r.warnOfCompactedPast(ctx, admin.New(t.surveyor), spec, name)
+		return nil, command.Explain(err)
 	}
 	if spec.onlyNew {
 		r.Warnf("waiting for new records; --from-beginning also prints the existing ones, and --until end only those")
@@ -63,7 +61,7 @@ func (r *transfer) readRecords(ctx context.Context, spec *readSpec, deliver func
 	t.addCursors(topics, t.from)
 	notes := &connectionNotes{w: r.Err}
 	if t.consumer, err = r.Connect(ctx, append(t.consumerOptions(), kgo.WithHooks(notes))...); err != nil {
-		return err
+		return nil, err
 	}
 	notes.begin()
 	defer t.consumer.CloseAllowingRebalance()
@@ -80,7 +78,9 @@ func (r *transfer) readRecords(ctx context.Context, spec *readSpec, deliver func
 	case ctx.Err() != nil && errors.Is(err, context.Cause(ctx)):
 		t.update(func(s *readState) { err = s.interrupted(spec) })
 	}
-	return errors.Join(err, t.commit(ctx))
+	var read offsetRanges
+	t.update(func(s *readState) { read = s.finished() })
+	return read, errors.Join(err, t.commit(ctx))
 }
 
 func (t *topicReader) update(fn func(*readState)) {
@@ -187,7 +187,7 @@ func (t *topicReader) advance(fetches kgo.Fetches, records, last []*kgo.Record) 
 				finished[p.Topic] = append(finished[p.Topic], p.Partition)
 				break
 			}
-			if newest = rec; !rec.Attrs.IsControl() {
+			if newest = rec; t.markers || !rec.Attrs.IsControl() {
 				records = append(records, rec)
 			}
 		}

@@ -89,7 +89,12 @@ func (t *topicReader) addCursors(topics kadm.TopicDetails, from logBound) {
 	defer t.mu.Unlock()
 	topics.EachPartition(func(p kadm.PartitionDetail) {
 		tp := model.TopicPartition{Topic: p.Topic, Partition: p.Partition}
-		if t.group == "" && t.mu.cursors[tp] == nil && (len(t.partitions) == 0 || slices.Contains(t.partitions, p.Partition)) {
+		switch given, ok := t.ranges[tp]; {
+		case ok:
+			t.mu.cursors[tp] = newReadCursor(logBound{boundOffset, given.from}, time.Now())
+			t.mu.cursors[tp].stop = given.to
+		case t.ranges != nil || t.group != "" || t.mu.cursors[tp] != nil:
+		case len(t.partitions) == 0 || slices.Contains(t.partitions, p.Partition):
 			t.mu.cursors[tp] = newReadCursor(from, time.Now())
 		}
 	})
@@ -190,8 +195,11 @@ func (t *topicReader) applySurvey(queries partitionQueries, probed bool) {
 		default:
 			c.setProblem(errRecordsAhead, now)
 		}
+		if q.seen == unresolved && c.next != unresolved {
+			c.first = q.first
+		}
 		if q.seen == unresolved && c.next != unresolved && !c.done() {
-			if c.first = c.next; start[tp.Topic] == nil {
+			if start[tp.Topic] == nil {
 				start[tp.Topic] = map[int32]kgo.Offset{}
 			}
 			start[tp.Topic][tp.Partition] = kgo.NewOffset().At(c.next)

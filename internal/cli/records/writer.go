@@ -44,6 +44,8 @@ type topicWriter struct {
 	onAck       func(*kgo.Record, error)
 	failure     atomic.Pointer[error] // the first one
 	backlog     produceBacklog
+	// incomplete is set by a feed that has sent all that it has, and knows that records may be missing from that.
+	incomplete error
 }
 
 // writeRecords runs feed, waits for the records that it has sent and prints their number. The context of feed ends with
@@ -64,11 +66,15 @@ func (r *transfer) writeRecords(
 		r.meter.bytes.Store(0)
 	}
 	count := r.meter.records.Load()
+	result := map[string]any{"topic": topic, "records": count, "bytes": r.meter.bytes.Load()}
+	if err == nil && w.incomplete != nil {
+		result["incomplete"] = w.incomplete.Error()
+		err = &command.ExitError{Code: command.ExitIncomplete, Err: w.incomplete}
+	}
 	switch {
 	case r.JSON:
 		_, _ = r.meter.Write(nil) // erases the progress line
-		return errors.Join(output.WriteJSON(r.Out,
-			map[string]any{"topic": topic, "records": count, "bytes": r.meter.bytes.Load()}), err)
+		return errors.Join(output.WriteJSON(r.Out, result), err)
 	case err != nil && count == 0:
 		return err
 	}

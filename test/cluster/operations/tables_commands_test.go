@@ -173,7 +173,7 @@ func TestTableTakesWritesAtOnceWhileAnotherPartitionIsOffline(t *testing.T) {
 	})
 }
 
-func TestTableWhosePastIsCompactedWarnsOfUntil(t *testing.T) {
+func TestTableWhosePastIsCompactedIsCopiedWithExitCode4(t *testing.T) {
 	withTables(t, func(s tableSite) {
 		s.run(0, "topic create t -p 2"+asTable)
 		s.write("t", placement.Java, tableKeys, "good", time.Hour)
@@ -182,10 +182,40 @@ func TestTableWhosePastIsCompactedWarnsOfUntil(t *testing.T) {
 		s.runQuietly("copy t before --until -30m")
 		s.requireValues("before", map[string]int{"good": tableKeys})
 		s.run(0, "compaction run t --wait")
-		s.run(0, "copy t late --until -30m", "compaction has passed --until in t-0, t-1")
+		s.run(4, "copy t late --until -30m", "compaction has passed --until in t-0, t-1", "wrote 70 records")
+		s.run(4, "copy t other --until -30m --json", `"incomplete": "compaction has passed`)
 		s.run(0, "consume t --until 5 -p 1", "compaction has passed --until in t-1,")
 		s.runQuietly("copy t whole")
 	})
+}
+
+// The owner of a table may not ask how far the replicas have compacted, and a new replica would not know.
+func TestTablesPastIsJudgedByItsOffsetsAndItsLag(t *testing.T) {
+	withTables(t, func(s tableSite) {
+		s.run(0, "topic create hit unharmed -p 1"+asTable)
+		s.run(0, "topic create lagging -p 1 -c min.compaction.lag.ms=1d"+asTable)
+		s.write("lagging", placement.Java, tableKeys, "first", 2*month)
+		for _, topic := range []string{"hit", "unharmed", "lagging"} {
+			s.write(topic, placement.Java, tableKeys, "good", month)
+		}
+		s.run(0, "compaction run lagging --wait")
+		txn := s.Txn("unharmed")
+		defer txn.Client.Close()
+		txn.Write("a=1")
+		txn.End(kgo.TryAbort)
+		time.Sleep(2 * time.Minute)
+		for _, topic := range []string{"hit", "lagging"} {
+			s.write(topic, placement.Java, 50, "bad", 0)
+		}
+		s.runQuietly("produce unharmed" + rows(tableKeys, tableKeys+1, "new"))
+		s.run(0, "compaction run hit --wait")
+		s.run(0, "acl create --allow-principal User:* --operation create --operation idempotent-write --cluster")
+
+		s.run(4, "copy hit a --until -1m", "compaction may have passed --until in hit-0")
+		s.runQuietly("copy unharmed b --until -1m")
+		s.runQuietly("copy lagging c --until -1m")
+		s.requireValues("c", map[string]int{"good": tableKeys})
+	}, harness.WithAuthorizer, harness.OpenWithoutACLs, "log.cleaner.min.cleanable.ratio=1")
 }
 
 func TestTableIsSavedWithItsCommittedRecordsOnly(t *testing.T) {

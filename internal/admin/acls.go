@@ -14,6 +14,7 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/lists"
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/security/authorizer"
 )
@@ -116,9 +117,15 @@ func CheckNewACL(a NewACL) error {
 		return err
 	}
 	isWildcard := a.ResourceName == metadata.ACLWildcard && a.ResourcePatternType == kmsg.ACLResourcePatternTypeLiteral
+	badName := model.CheckTopicName(a.ResourceName)
+	if a.ResourcePatternType == kmsg.ACLResourcePatternTypePrefixed && (a.ResourceName == "." || a.ResourceName == "..") {
+		badName = nil // A name may begin with dots.
+	}
 	switch {
 	case a.ResourceType == kmsg.ACLResourceTypeTopic && strings.Contains(a.ResourceName, "*") && !isWildcard:
 		return fmt.Errorf("%q matches no topic: %w", a.ResourceName, ErrTopicWildcard)
+	case a.ResourceType == kmsg.ACLResourceTypeTopic && !isWildcard && badName != nil:
+		return fmt.Errorf("%q matches no topic: %w", a.ResourceName, badName)
 	case a.Host == metadata.ACLWildcard || metadata.ACLHostRange(a.Host).IsValid():
 		return nil
 	}

@@ -226,6 +226,31 @@ test('control characters are shown as escapes, and such a user can be deleted', 
   await see('2 SCRAM users');
 });
 
+test('a user’s link shows the rules that apply to it, and misleading names get a notice', async () => {
+  for (const user of ['al', 'alice', '*']) await cluster.command(`acl create --allow-principal User:${user} --operation describe --group rules`);
+  await visit('users?users.filter=');
+  await press('Create user');
+  await fill('Name', 'al');
+  await fill('Password', 'first-secret');
+  await fill('Repeat the password', 'first-secret');
+  await press('Create');
+  await see('1 ACL for User:al existed already', 'dialog');
+  await page.keyboard.press('Escape');
+  await page.getByRole('row', { name: /^al / }).getByRole('link', { name: 'ACLs' }).click();
+  await see('These are the rules for al');
+  assert.deepEqual((await page.locator('tbody td:first-child').allTextContents()).toSorted(), ['User:*', 'User:al']);
+
+  await visit('quotas');
+  await press('Set quota');
+  await fill('Name of the user', 'User:al');
+  await fill('Produce, bytes per second', '1048576');
+  await press('Save');
+  await see('applies to nobody: write al', 'dialog');
+  await page.keyboard.press('Escape');
+  await cluster.command('acl delete --group rules');
+  await cluster.command('user delete al');
+});
+
 test('a broker shows its settings with their sources, and its log levels', async () => {
   await visit('brokers');
   await press('Broker 2', 'link');
@@ -712,6 +737,12 @@ test('a user sees only what the ACLs allow', async () => {
     await see(/needs the permission DESCRIBE\w* on the cluster.*User:reader/, 'main[aria-busy=false]');
     assert.equal(await page.locator('.heading button').count(), 0);
   }
+});
+
+test('erasing is offered to a user who may not see the configs', async () => {
+  await cluster.command('acl add --allow-principal User:reader --operation read --operation write --operation alter --topic customers');
+  await visit('topic?name=customers');
+  await see('Erase keys…', 'button');
 });
 
 test('a read-only console tells how to allow changes', async () => {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -103,6 +104,7 @@ func (c *call) setPassword(ctx context.Context) (object, error) {
 	if err != nil {
 		return nil, err
 	}
+	isNew := len(credentials) == 0
 	for _, name := range body.Mechanisms {
 		m, ok := scram.ParseMechanism(name)
 		if !ok {
@@ -117,7 +119,27 @@ func (c *call) setPassword(ctx context.Context) (object, error) {
 	}
 	c.details = object{"credentials": credentials}
 	set, err := c.client.SetPassword(ctx, credentials, body.Password)
-	return object{"set": set}, err
+	notices := []string{}
+	if err == nil && isNew {
+		notices = c.inheritedACLs(ctx)
+	}
+	return object{"set": set, "notices": notices}, err
+}
+
+// inheritedACLs tells of the ACLs that a new user has from the start. They may have been meant for a deleted user of that name.
+func (c *call) inheritedACLs(ctx context.Context) []string {
+	filter := admin.AllACLs()
+	filter.Principal = new("User:" + c.name)
+	acls, err := c.client.ACLs(ctx, []admin.ACLFilter{filter})
+	switch {
+	case err != nil && !errors.Is(err, kerr.SecurityDisabled):
+		return []string{"the ACLs that this name may have already cannot be read: " + explain(err)}
+	case len(acls) == 1:
+		return []string{fmt.Sprintf("1 ACL for %s existed already, and applies to the new user", *filter.Principal)}
+	case len(acls) > 1:
+		return []string{fmt.Sprintf("%d ACLs for %s existed already, and apply to the new user", len(acls), *filter.Principal)}
+	}
+	return []string{}
 }
 
 func (c *call) deleteUser(ctx context.Context) (object, error) {
@@ -164,5 +186,11 @@ func (c *call) alterQuotas(ctx context.Context) (object, error) {
 		return nil, err
 	}
 	c.details = object{"entity": body.Entity, "set": body.Set, "remove": body.Remove}
-	return object{}, c.client.AlterQuotas(ctx, body.Entity, body.Set, body.Remove)
+	notices := []string{}
+	if user := body.Entity["user"]; user != nil && len(body.Set) > 0 {
+		if name, isPrincipal := strings.CutPrefix(*user, "User:"); isPrincipal {
+			notices = append(notices, fmt.Sprintf("a quota names its user without a type, so this one applies to nobody: write %s", name))
+		}
+	}
+	return object{"notices": notices}, c.client.AlterQuotas(ctx, body.Entity, body.Set, body.Remove)
 }

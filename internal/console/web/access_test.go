@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -99,7 +98,6 @@ func TestANewPasswordReplacesAllOldOnes(t *testing.T) {
 		dave.ask(200, "api/login", `{"user":"dave",`+old+`}`)
 
 		root.ask(200, "api/user/password?name=dave", `{`+changed+`,"mechanisms":["SCRAM-SHA-256"]}`)
-		time.Sleep(time.Minute)
 		dave.ask(401, "api/topics", "")
 		dave.ask(401, "api/login", `{"user":"dave",`+old+`}`)
 		dave.ask(200, "api/login", `{"user":"dave",`+changed+`}`)
@@ -109,6 +107,62 @@ func TestANewPasswordReplacesAllOldOnes(t *testing.T) {
 		root.ask(200, "api/user/delete?name=dave", `{"confirm":"dave"}`)
 		root.ask(404, "api/user/delete?name=dave", `{"confirm":"dave"}`)
 		require.Contains(t, root.ask(200, "api/users", ""), `"credentials":[]`)
+	})
+}
+
+func TestARemovedUserCannotRestoreItself(t *testing.T) {
+	inWorld(t, secured, func(w *world) {
+		const password = `{"password":"hush-hush-dave","mechanisms":["SCRAM-SHA-256"]}`
+		root, dave := w.logIn("admin"), w.visitor()
+		root.ask(200, "api/acls/create", strings.Replace(acl("ALTER", "CLUSTER", "kafka-cluster"), "carol", "dave", 1))
+		for path, body := range map[string]string{"delete": `{"confirm":"dave"}`, "password": `{"password":"hush-hush-other"}`} {
+			root.ask(200, "api/user/password?name=dave", password)
+			dave.ask(200, "api/login", `{"user":"dave","password":"hush-hush-dave"}`)
+			dave.ask(200, "api/user/password?name=dave", password)
+			dave.ask(200, "api/users", "")
+			root.ask(200, "api/user/"+path+"?name=dave", body)
+			dave.ask(401, "api/user/password?name=dave", password)
+		}
+	})
+}
+
+func TestTheOnlySuperUserCannotDeleteItself(t *testing.T) {
+	inWorld(t, append(slices.Clone(secured), "super.users=User:admin;User:ANONYMOUS;User:dave;User:erin"), func(w *world) {
+		const password = `{"password":"hush-hush-dave","mechanisms":["SCRAM-SHA-256","SCRAM-SHA-512"]}`
+		w.logIn("admin").ask(200, "api/user/password?name=dave", password)
+		dave := w.visitor()
+		dave.ask(200, "api/login", `{"user":"dave","password":"hush-hush-dave"}`)
+		require.Contains(t, dave.ask(400, "api/user/delete?name=dave", `{"confirm":"dave"}`), "only super user")
+		require.Equal(t, 2, strings.Count(dave.ask(200, "api/users", ""), `"user":"dave"`))
+		dave.ask(200, "api/user/password?name=erin", password)
+		dave.ask(200, "api/user/delete?name=dave", `{"confirm":"dave"}`)
+	})
+}
+
+func TestAnACLNeedsANameThatATopicCanHave(t *testing.T) {
+	inWorld(t, secured, func(w *world) {
+		root := w.logIn("admin")
+		for _, name := range []string{"orders ", "orders,events"} {
+			literal := acl("READ", "TOPIC", name)
+			for _, body := range []string{literal, strings.Replace(literal, "LITERAL", "PREFIXED", 1)} {
+				require.Contains(t, root.ask(400, "api/acls/create", body), "matches no topic")
+			}
+		}
+		root.ask(400, "api/acls/create", acl("READ", "TOPIC", "."))
+		root.ask(200, "api/acls/create", strings.Replace(acl("READ", "TOPIC", "."), "LITERAL", "PREFIXED", 1))
+	})
+}
+
+func TestNamesThatMeanSomethingElseGetANotice(t *testing.T) {
+	inWorld(t, secured, func(w *world) {
+		const password, limit = `{"password":"hush-hush-carol","mechanisms":["SCRAM-SHA-256"]}`, `,"set":{"producer_byte_rate":1024}}`
+		root := w.logIn("admin")
+		root.allow("READ", "TOPIC", "vault")
+		require.Contains(t, root.ask(200, "api/user/password?name=carol", password), "1 ACL for User:carol")
+		require.Contains(t, root.ask(200, "api/user/password?name=carol", password), `"notices":[]`, "a new password inherits nothing")
+		require.Contains(t, root.ask(200, "api/user/password?name=car", password), `"notices":[]`)
+		require.Contains(t, root.ask(200, "api/quotas/alter", `{"entity":{"user":"User:carol"}`+limit), "write carol")
+		require.Contains(t, root.ask(200, "api/quotas/alter", `{"entity":{"user":"carol"}`+limit), `"notices":[]`)
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"net/http"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -160,6 +161,7 @@ func (s *Server) open(opened *session) (err error) {
 		return err
 	}
 	opened.verified.Store(time.Now().UnixMilli())
+	opened.credentials.Store(new(s.o.Image().SCRAMUser(opened.user)))
 	if err = table.add(s.ctx, opened); err != nil {
 		opened.client.Close()
 	}
@@ -221,10 +223,12 @@ func (s *Server) recheck(ctx context.Context, found *session) error {
 		return err
 	}
 	found.followGroups()
+	credentials := s.o.Image().SCRAMUser(found.user)
+	isRecent := time.Since(time.UnixMilli(found.verified.Load())) < httpauth.ReverifyAfter
 	switch {
 	case s.o.DependsOnHost(found.user, found.groups()):
 		return errHostACLs
-	case found.login == nil || time.Since(time.UnixMilli(found.verified.Load())) < httpauth.ReverifyAfter:
+	case found.login == nil || (isRecent && reflect.DeepEqual(credentials, *found.credentials.Load())):
 		return nil
 	}
 	if err := s.verify(ctx, found.login); err != nil {
@@ -234,6 +238,7 @@ func (s *Server) recheck(ctx context.Context, found *session) error {
 		return err
 	}
 	found.verified.Store(time.Now().UnixMilli())
+	found.credentials.Store(&credentials)
 	return nil
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/console/signon"
+	"github.com/kbroker/kbroker/internal/metadata/scram"
 )
 
 const (
@@ -54,6 +55,8 @@ type session struct {
 	lookups     semaphore
 	// verified is when a broker last accepted the login, in Unix milliseconds.
 	verified atomic.Int64
+	// credentials are those that the user had then. When they change, the login is checked again at once.
+	credentials atomic.Pointer[[]scram.User]
 
 	// ctx lasts as long as the session.
 	ctx  context.Context

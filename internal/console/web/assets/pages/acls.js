@@ -1,10 +1,10 @@
 import { post, url } from '../api.js';
-import { ask, openDialog } from '../dialog.js';
+import { ask } from '../dialog.js';
 import { h, render } from '../dom.js';
-import { muted, plural, sentence } from '../format.js';
+import { muted, plural } from '../format.js';
 import { actions, table, text, wide } from '../table.js';
-import { badge, button, checkbox, checked, choices, input, notice, select } from '../widgets.js';
-import { mayOnCluster, securityFrame } from './security.js';
+import { badge, button, checkbox, checked, choices, input, link, select } from '../widgets.js';
+import { mayOnCluster, securityFrame, showNotices } from './security.js';
 
 export const sources = () => ({ acls: url('acls') });
 
@@ -43,16 +43,18 @@ const columns = [
   text('Host', (r) => r.rule.host, (host) => (host === '*' ? muted('any') : host)),
 ];
 
-export function view({ acls: answer }) {
+export function view({ acls: answer }, { user }) {
+  const shown = answer?.acls.filter((acl) => !user || [`User:${user}`, 'User:*'].includes(acl.principal));
   const editable = mayOnCluster(answer, 'ALTER');
   const remove = actions((r) => button('Delete…', () => deleteRule(r), { class: 'link danger' }));
   return [
     securityFrame(answer?.enabled && `${plural(answer.acls.length, 'ACL')}. Super users need none, and a deny wins over an allow.`,
       editable && button('Create ACL', () => createRule(answer.operations), { class: 'primary' })),
+    user && answer?.enabled && h('p', `These are the rules for ${user} and for all users. `, link('acls', {}, 'Show all ACLs')),
     answer?.enabled === false
       ? h('p.card.empty', 'This cluster has no access control, so every client may do everything. To use ACLs, set ',
         h('code', 'super.users'), ' and ', h('code', 'authorizer.class.name'), ' on every node.')
-      : table('ACLs', editable ? [...columns, remove] : columns, answer && rulesOf(answer.acls), { sort: 'Principal', tools: [] }),
+      : table('ACLs', editable ? [...columns, remove] : columns, shown && rulesOf(shown), { sort: 'Principal', tools: [] }),
   ];
 }
 
@@ -83,9 +85,9 @@ function createRule(operationsByType) {
   ], 'Create', async (values) => {
     const { permission, resourceType, patternType = 'LITERAL', resourceName = 'kafka-cluster' } = values;
     const rule = { principal: values.principal.trim(), host: values.host.trim() || '*', permission, resourceType, patternType, resourceName };
-    const { created, notices } = await post('acls/create', null, { acls: aclsOf(rule, values) });
-    if (notices?.length) openDialog('The ACL is stored, but may not act', notices.map((line) => notice('warn', sentence(line))));
-    return `Created ${plural(created.length, 'ACL')}.`;
+    const answer = await post('acls/create', null, { acls: aclsOf(rule, values) });
+    showNotices('The ACL is stored, but may not act', answer);
+    return `Created ${plural(answer.created.length, 'ACL')}.`;
   });
 }
 

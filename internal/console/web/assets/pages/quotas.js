@@ -4,7 +4,7 @@ import { h, render } from '../dom.js';
 import { bytes, muted } from '../format.js';
 import { actions, number, table, text, wide } from '../table.js';
 import { button, input, select } from '../widgets.js';
-import { mayOnCluster, securityFrame } from './security.js';
+import { mayOnCluster, securityFrame, showNotices } from './security.js';
 
 export const sources = () => ({ quotas: url('quotas') });
 
@@ -51,7 +51,7 @@ async function save(entity, values, before = {}) {
   const set = Object.fromEntries(kinds.filter(({ key }) => values[key]).map(({ key }) => [key, Number(values[key])]));
   const remove = Object.keys(before).filter((key) => !(key in set));
   if (!remove.length && !Object.keys(set).length) throw new Error('enter at least one limit');
-  await post('quotas/alter', null, { entity, set, remove });
+  return post('quotas/alter', null, { entity, set, remove });
 }
 
 function createQuota() {
@@ -66,7 +66,7 @@ function createQuota() {
     detail,
   ], 'Save', async (values) => {
     const entity = Object.fromEntries(values.types.split(',').map((type) => [type, values[type].trim() || null]));
-    await save(entity, values);
+    showNotices('The quota is stored, but does not act', await save(entity, values));
     return `Saved the quota of ${nameOf(entity)}.`;
   });
 }

@@ -1,6 +1,8 @@
 // The frame of the pages for ACLs, users and quotas.
 import { mayWrite } from '../api.js';
-import { heading, tabs } from '../widgets.js';
+import { openDialog } from '../dialog.js';
+import { sentence } from '../format.js';
+import { heading, notice, tabs } from '../widgets.js';
 import { current, href } from '../route.js';
 
 export const securityPages = ['acls', 'users', 'quotas'];
@@ -12,3 +14,8 @@ export const securityFrame = (subtitle, action) => [
   heading('Security', subtitle, action),
   tabs('Security', ['ACLs', 'Users', 'Quotas'].map((label) => [label, href(label.toLowerCase()), label.toLowerCase() === current().page])),
 ];
+
+/** Opens a dialog if the answer to a change says that it may not do what the user expects. */
+export function showNotices(title, { notices }) {
+  if (notices?.length) openDialog(title, notices.map((line) => notice('warn', sentence(line))));
+}

@@ -38,9 +38,12 @@ export const isLive = (source, params) => source !== 'records' || Boolean(params
 
 const policyOf = (settings) => settings?.find((s) => s.key === 'cleanup.policy')?.value;
 
-/** @type {(answer: {topic: object, settings?: object[], rights: string[]}) => boolean | undefined} */
+/**
+ * Erasing needs no DESCRIBE_CONFIGS, so a user who cannot see the policy is offered it too. The preview then says if the topic is not compacted.
+ * @type {(answer: {topic: object, settings?: object[], rights: string[]}) => boolean}
+ */
 export const mayEraseFrom = ({ topic, settings, rights }) => mayWrite() && !topic.internal && !topic.mirror &&
-  policyOf(settings)?.includes('compact') && ['READ', 'WRITE', 'ALTER'].every((operation) => rights.includes(operation));
+  (policyOf(settings)?.includes('compact') ?? true) && ['READ', 'WRITE', 'ALTER'].every((operation) => rights.includes(operation));
 
 /**
  * Returns the topic if the user may ask to erase its records. The dialog explains it if the cluster has that turned off.

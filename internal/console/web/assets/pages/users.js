@@ -4,7 +4,7 @@ import { h } from '../dom.js';
 import { count, plural } from '../format.js';
 import { actions, table, text, wide } from '../table.js';
 import { badge, button, checkbox, checked, choices, input, link } from '../widgets.js';
-import { mayOnCluster, securityFrame } from './security.js';
+import { mayOnCluster, securityFrame, showNotices } from './security.js';
 
 export const sources = () => ({ users: url('users') });
 
@@ -17,11 +17,11 @@ const columns = [
 ];
 
 const rowActions = (editable) => actions(({ name }) => [
-  link('acls', { 'ACLs.filter': `User:${name}` }, 'ACLs'),
+  link('acls', { user: name }, 'ACLs'),
   link('quotas', { 'quotas.filter': name }, 'Quotas'),
   editable && [
     button('Change password', () => changePassword(name), { class: 'link' }),
-    deleteButton('user', name, 'The user cannot authenticate again. Open connections, ACLs and quotas stay.', 'link danger'),
+    deleteButton('user', name, 'The user cannot authenticate again, and its connections are closed. ACLs and quotas stay.', 'link danger'),
   ],
 ]);
 
@@ -53,14 +53,14 @@ function createUser(users) {
   ], 'Create', async (values) => {
     const name = values.name.trim();
     if (users.some((u) => u.name === name)) throw new Error(`the user ${name} exists already`);
-    await setPassword(name, values);
+    showNotices(`${name} may have permissions already`, await setPassword(name, values));
     return `Created ${name}.`;
   });
 }
 
 function changePassword(name) {
   ask(`Change the password of ${name}`, [
-    h('p.muted', 'Open connections stay authenticated. Sessions of this user in the console end within a minute.'),
+    h('p.muted', 'Open connections stay authenticated. Sessions of this user in the console end at once.'),
     passwordFields(),
   ], 'Change', async (values) => {
     await setPassword(name, values);

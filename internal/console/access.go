@@ -25,12 +25,10 @@ type Access struct {
 
 // NoLoginAdvice explains why a secured node hides its metrics.
 const NoLoginAdvice = "this node is secured, so its HTTP listener serves only health checks without a login: " +
-	"set http.auth.username and http.auth.password, or bind http.listener to localhost"
+	"set http.auth.username and http.auth.password"
 
-// HealthOnly reports whether a console at addr refuses everything but health checks to clients without a certificate (console.H2).
-func (a Access) HealthOnly(addr net.Addr) bool {
-	return a.Secured && a.Username == "" && !httpauth.IsLoopback(addr)
-}
+// HealthOnly reports whether the console refuses everything but health checks to clients without a certificate (console.H2).
+func (a Access) HealthOnly() bool { return a.Secured && a.Username == "" }
 
 // refuseRebinding enforces console.H4. A password or the name in a certificate already stops a foreign page.
 func (a Access) refuseRebinding(addr net.Addr, next http.Handler) http.Handler {
@@ -47,13 +45,13 @@ func (a Access) refuseRebinding(addr net.Addr, next http.Handler) http.Handler {
 }
 
 // protect enforces console.H1 and console.H2. A verified client certificate counts as a login where no password is configured.
-func (a Access) protect(addr net.Addr, next http.Handler) http.Handler {
+func (a Access) protect(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case a.Username != "" && !a.accepts(r):
 			w.Header().Set("WWW-Authenticate", `Basic realm="kbroker", charset="UTF-8"`)
 			answer(w, http.StatusUnauthorized, "log in with http.auth.username and http.auth.password")
-		case a.HealthOnly(addr) && (r.TLS == nil || len(r.TLS.PeerCertificates) == 0):
+		case a.HealthOnly() && (r.TLS == nil || len(r.TLS.PeerCertificates) == 0):
 			answer(w, http.StatusForbidden, NoLoginAdvice)
 		default:
 			next.ServeHTTP(w, r)

@@ -31,7 +31,7 @@ func TestAccess(t *testing.T) { // console.H1, console.H2
 	}{
 		"unsecured":            {Access{}, "::", "", nil, 200},
 		"secured":              {secured, "::", "", nil, 403},
-		"secured, loopback":    {secured, "127.0.0.1", "", nil, 200},
+		"secured, loopback":    {secured, "127.0.0.1", "", nil, 403},
 		"secured, TLS":         {secured, "::", "", &tls.ConnectionState{}, 403},
 		"secured, certificate": {secured, "::", "", verified, 200},
 		"right password":       {login, "::", "p:ä", nil, 200},

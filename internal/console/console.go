@@ -97,8 +97,7 @@ func handler(o Options) http.Handler {
 		}
 		answer(w, http.StatusOK, "ready")
 	})
-	at := o.Listener.Addr()
-	mux.Handle("/", withWeb(o, o.Access.protect(at, o.Access.refuseRebinding(at, protectedHandler(o)))))
+	mux.Handle("/", withWeb(o, o.Access.protect(o.Access.refuseRebinding(o.Listener.Addr(), protectedHandler(o)))))
 	return mux
 }
 
@@ -109,7 +108,7 @@ func withWeb(o Options, rest http.Handler) http.Handler {
 	}
 	var pages http.Handler = o.Web
 	if !o.Web.HasLogin() {
-		pages = o.Access.protect(o.Listener.Addr(), pages)
+		pages = o.Access.protect(pages)
 	}
 	mux := http.NewServeMux()
 	mux.Handle("/", rest)

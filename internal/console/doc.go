@@ -10,7 +10,7 @@
 // Invariants:
 //
 //	console.H1  If a login is configured, every path but the two health checks needs it.
-//	console.H2  A secured node without a login serves only the health checks, unless it listens on a loopback address. Metrics name
+//	console.H2  A secured node without a login serves only the health checks, even on a loopback address. Metrics name
 //	    topics, groups and users, which ACLs hide.
 //	console.H3  No answer contains a secret.
 //	console.H4  Where only a loopback address protects metrics and profiles, a browser gets them under the node's known names alone.

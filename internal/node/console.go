@@ -35,7 +35,8 @@ func (n *Node) startConsole() error {
 	if c.TLS {
 		scheme, o.TLS = "https://", n.certificates.Endpoint(config.HTTPListener).ServerConfig
 	}
-	if o.Access.HealthOnly(l.Addr()) {
+	// Every node has a listener on localhost by default, so only one that was opened to others suggests that somebody wants the metrics.
+	if o.Access.HealthOnly() && !httpauth.IsLoopback(l.Addr()) {
 		n.log.Warn(console.NoLoginAdvice)
 	}
 	n.consoleURL, n.console = scheme+browsableAddress(c.Listener, l.Addr()), console.New(o)

@@ -49,7 +49,8 @@ func (b *broker) listenForHTTP(profiles bool) error {
 		return err
 	}
 	b.http, b.profiled = addresses[0], profiles
-	b.args = append(b.args, "--override", fmt.Sprint("http.pprof.enable=", profiles), "--override", "http.listener="+b.http)
+	b.args = append(b.args, "--override", fmt.Sprint("http.pprof.enable=", profiles), "--override", "http.listener="+b.http,
+		"--override", "http.auth.username=u", "--override", "http.auth.password=p") // A secured node wants a login.
 	return nil
 }
 
@@ -78,7 +79,7 @@ func (b *broker) saveProfile(ctx context.Context, which, path string) error {
 
 // get reads a page of the broker's HTTP listener.
 func (b *broker) get(ctx context.Context, page string) ([]byte, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+b.http+page, nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://u:p@"+b.http+page, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -22,7 +22,8 @@ import (
 func TestRemediesForSlowPatterns(t *testing.T) {
 	long.Nightly(t)
 	n := newFullNode(t)
-	n.configure("http.listener="+n.spare, "http.console.access=read", "http.console.listener.name=PLAINTEXT")
+	n.configure("http.listener="+n.spare, "http.console.access=read", "http.console.listener.name=PLAINTEXT",
+		"http.auth.username=u", "http.auth.password=p")
 	n.start()
 	n.fill()
 	simplifyASearch(n)
@@ -34,7 +35,7 @@ func simplifyASearch(n *fullNode) {
 	n.expect(true, "$KBROKER topic create large --config max.message.bytes=20000000", "")
 	n.expect(true, "(head -c 10000000 /dev/zero | tr '\\0' a; echo z) | $KBROKER produce large --key found --file -", "")
 	search := func(pattern string) string {
-		resp, err := http.Get("http://" + n.spare + "/api/records?name=large&match=regex&text=" + url.QueryEscape(pattern))
+		resp, err := http.Get("http://u:p@" + n.spare + "/api/records?name=large&match=regex&text=" + url.QueryEscape(pattern))
 		require.NoError(n, err)
 		answer, err := io.ReadAll(resp.Body)
 		require.NoError(n, errors.Join(err, resp.Body.Close()))

@@ -74,8 +74,9 @@ func start(t *testing.T, o kafka.Options, wrapper ...string) *cluster {
 	require.NoError(t, err)
 	for i, n := range c.nodes {
 		n.Wrapper = wrapper
-		c.http[n] = fmt.Sprint("127.0.0.1:", ports[i])
-		require.NoError(t, n.Configure("http.listener="+c.http[n], "http.pprof.enable=true"))
+		address := fmt.Sprint("127.0.0.1:", ports[i])
+		c.http[n] = "u:p@" + address // A secured node wants a login.
+		require.NoError(t, n.Configure("http.listener="+address, "http.pprof.enable=true", "http.auth.username=u", "http.auth.password=p"))
 	}
 	require.NoError(t, processes.StartAll(t.Context()))
 	c.admin = kadm.NewClient(c.client())

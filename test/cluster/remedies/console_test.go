@@ -29,11 +29,28 @@ type localhostListener struct{ net.Listener }
 
 func (localhostListener) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv6loopback, Port: 9644} }
 
+// consoleLogin adds the login of restartWithLocalConsole to the requests for that console.
+type consoleLogin struct{ http.RoundTripper }
+
+func (c consoleLogin) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Host == harness.ConsoleAddress {
+		r = r.Clone(r.Context())
+		r.SetBasicAuth("u", "p")
+	}
+	return c.RoundTripper.RoundTrip(r)
+}
+
+func loggedIn(v *harness.Visitor) *harness.Visitor {
+	v.HTTP.Transport = consoleLogin{v.HTTP.Transport}
+	return v
+}
+
 func restartWithLocalConsole(n *harness.Node, settings ...string) {
 	const local = "localhost:9644"
 
 	require.NoError(n.Cluster, n.Stop())
-	o, err := n.Options(append(settings, "http.listener="+local, "http.console.access=write", "http.console.listener.name=PLAINTEXT")...)
+	o, err := n.Options(append([]string{"http.listener=" + local, "http.console.access=write", "http.console.listener.name=PLAINTEXT",
+		"http.auth.username=u", "http.auth.password=p"}, settings...)...)
 	require.NoError(n.Cluster, err)
 	listen := o.Listen
 	o.Listen = func(network, address string) (net.Listener, error) {
@@ -51,21 +68,17 @@ func restartWithLocalConsole(n *harness.Node, settings ...string) {
 func showMetricsOfASecuredNode(s *harness.Story) {
 	n, v := s.Nodes[1], asWorld(s).Visitor()
 	n.Restart("http.listener=" + harness.ConsoleAddress)
-	require.Contains(s, v.Ask(http.StatusForbidden, "metrics", ""), "set http.auth.username and http.auth.password, or bind http.listener to localhost")
-	n.Restart("http.listener="+harness.ConsoleAddress, "http.auth.username=u", "http.auth.password=p")
-	require.Contains(s, v.Ask(http.StatusUnauthorized, "metrics", ""), "log in with http.auth.username and http.auth.password")
-	resp, err := v.HTTP.Get("http://u:p@" + harness.ConsoleAddress + "/metrics")
-	require.NoError(s, err)
-	require.NoError(s, resp.Body.Close())
-	require.Equal(s, http.StatusOK, resp.StatusCode)
-
+	require.Contains(s, v.Ask(http.StatusForbidden, "metrics", ""), "set http.auth.username and http.auth.password")
+	restartWithLocalConsole(n, "http.auth.username=", "http.auth.password=")
+	require.Contains(s, v.Ask(http.StatusForbidden, "metrics", ""), "set http.auth.username and http.auth.password")
 	restartWithLocalConsole(n)
+	require.Contains(s, v.Ask(http.StatusUnauthorized, "metrics", ""), "log in with http.auth.username and http.auth.password")
 	s.Terminal().TypeIn(harness.TypedLine{Line: "kafka-jmx", Code: 1, Says: "read /metrics on its http.listener"})
-	require.Contains(s, v.Ask(http.StatusOK, "metrics", ""), "kbroker_")
+	require.Contains(s, loggedIn(v).Ask(http.StatusOK, "metrics", ""), "kbroker_")
 }
 
 func giveTheConsoleARegistry(s *harness.Story) {
-	n, v := s.Nodes[1], asWorld(s).Visitor()
+	n, v := s.Nodes[1], loggedIn(asWorld(s).Visitor())
 	restartWithLocalConsole(n, "schema.registry.listener=")
 	require.Contains(s, v.Ask(http.StatusNotFound, "api/schemas", ""), "set schema.registry.listener or http.console.schema.registry.url")
 	s.Nodes[2].Registry().Register("events-value", 2)
@@ -80,7 +93,7 @@ func giveTheConsoleARegistry(s *harness.Story) {
 func checkAnUnacknowledgedRecord(s *harness.Story) {
 	const produce, record = "api/topic/produce?name=plain", `{"key":"aw==","value":"dg=="}`
 
-	v := asWorld(s).Visitor()
+	v := loggedIn(asWorld(s).Visitor())
 	s.MustRun("reassign start plain:0=1,2,3")
 	s.MustRun("leader elect plain")
 	s.Net.Cut(harness.HostOf(2), harness.HostOf(1))
@@ -98,7 +111,7 @@ func checkAnUnacknowledgedRecord(s *harness.Story) {
 func correctRequestsToTheConsole(s *harness.Story) {
 	const search, erase = "api/records?name=state&match=regex&text=", "api/topic/erase?name=state"
 
-	v := asWorld(s).Visitor()
+	v := loggedIn(asWorld(s).Visitor())
 	require.Contains(s, v.Ask(http.StatusBadRequest, search+strings.Repeat("a{0,1000}", 20)+"last", ""), "lower the counts of its repetitions")
 	require.Contains(s, v.Ask(http.StatusOK, search+strings.Repeat("a{0,2}", 20)+"last", ""), `"last"`)
 
@@ -140,7 +153,7 @@ func post(v *harness.Visitor, target, contentType, body string) string {
 
 // The wrong type is the default of curl.
 func nameTheContentType(s *harness.Story) {
-	v := asWorld(s).Visitor()
+	v := loggedIn(asWorld(s).Visitor())
 	for _, c := range []struct{ target, body, proof string }{
 		{harness.ConsoleAddress + "/api/topic/create?name=typed", "{}", "topic describe typed"},
 		{harness.HostOf(1) + ":8081/subjects/typed/versions", harness.SchemaRequest(1), "schema show typed"},
@@ -156,7 +169,7 @@ func nameTheContentType(s *harness.Story) {
 func openTheConsoleOfABroker(s *harness.Story) {
 	s.MakeDynamic()
 	s.UseBootstrapServer()
-	n, v := &harness.Node{Cluster: s.Cluster, ID: 4, Roles: harness.ControllerOnly, Disk: memfs.New()}, asWorld(s).Visitor()
+	n, v := &harness.Node{Cluster: s.Cluster, ID: 4, Roles: harness.ControllerOnly, Disk: memfs.New()}, loggedIn(asWorld(s).Visitor())
 	require.NoError(s, n.Start("http.listener="+harness.HostOf(4)+":9644", "http.auth.username=u", "http.auth.password=p"))
 	answer := post(v, "u:p@"+harness.HostOf(4)+":9644/api/login", "application/json", "{}")
 	require.NoError(s, n.Stop())
@@ -169,7 +182,7 @@ func TestRemedyForABusyConsole(t *testing.T) {
 	const lookUp, key = "api/topic/key?name=state", `{"key":"k0"}`
 
 	harness.FollowInTurn(t, func(s *harness.Story) {
-		v, answers := asWorld(s).Visitor(), make([]string, 40)
+		v, answers := loggedIn(asWorld(s).Visitor()), make([]string, 40)
 		s.CrashAll() // It empties the caches.
 		restartWithLocalConsole(s.Nodes[1])
 		s.SetStoreAway(true)

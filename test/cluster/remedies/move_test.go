@@ -130,7 +130,7 @@ func correctTheFileOfANode(c *harness.HandoverCluster, m *harness.Terminal) {
 	save(m, "reporting", right+"metric.reporters=a.B")
 	m.TypeIn(harness.TypedLine{Line: check + "reporting", Code: 0, Says: "scrape /metrics at http.listener"})
 	restartWithLocalConsole(c.Nodes[1], "metric.reporters=a.B")
-	require.Contains(c, (&harness.World{T: c.T, Net: c.Net}).Visitor().Ask(http.StatusOK, "metrics", ""), "kbroker_")
+	require.Contains(c, loggedIn((&harness.World{T: c.T, Net: c.Net}).Visitor()).Ask(http.StatusOK, "metrics", ""), "kbroker_")
 	time.Sleep(time.Second)
 	c.Setenv("KAFKA_LOG_DIRS", m.Dir+"/elsewhere")
 	refusal := m.TypeIn(harness.TypedLine{Line: check + "right", Code: 1, Says: "unset the variable KAFKA_LOG_DIRS, which replaces log.dirs of the file"})

@@ -17,7 +17,7 @@ func narrowASlowPage(s *harness.Story) {
 	const partitions, page = 48, "api/records?name=far"
 	const slowSearch, slowDecoding = "use a simpler pattern, or choose one partition", "takes too long: open the record"
 
-	last, v := fmt.Sprint(partitions-1), asWorld(s).Visitor()
+	last, v := fmt.Sprint(partitions-1), loggedIn(asWorld(s).Visitor())
 	restartWithLocalConsole(s.Nodes[1])
 	s.Terminal().TypeIn([]harness.TypedLine{
 		{Line: "kafka-topics --bootstrap-server $BROKER --create --topic far --replica-assignment 4" + strings.Repeat(",4", partitions-1), Code: 0, Says: ""},

@@ -27,7 +27,9 @@ func compactionRun(o command.Options) *cobra.Command {
 	r.Complete(c, 1, command.TopicNames)
 	wait := c.Flags().Bool("wait", false, "show the progress, and return when every replica is compacted")
 	keep := c.Flags().Bool("keep-tombstones", false, "leave the tombstones for consumers that are away")
-	c.RunE = func(c *cobra.Command, args []string) error { return runCompaction(c.Context(), r, args[0], *wait, *keep) }
+	c.RunE = func(c *cobra.Command, args []string) error {
+		return runCompaction(c.Context(), r, args[0], *wait, *keep)
+	}
 	return c
 }
 

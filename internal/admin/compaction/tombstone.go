@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/internal/admin"
-	"github.com/kbroker/kbroker/protocol/private"
 )
 
 // Tombstone is what a reader can find out about one tombstone.

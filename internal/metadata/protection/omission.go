@@ -9,8 +9,8 @@ import (
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
-// guardedElsewhere lists the configs that a request may leave out, because other rules cover their loss. A dropped hold lasts for another
-// delete.retention.ms, during which health warns, and tools that manage topics from a file drop it in every run. Tiered storage is
+// guardedElsewhere lists the configs that a request may leave out, because other rules cover their loss. A hold keeps no value, a group
+// that then misses a tombstone is reported, and tools that manage topics from a file drop it in every run. Tiered storage is
 // only turned off by a request that says what becomes of the records.
 var guardedElsewhere = []string{discard.HoldKey, config.TopicTierKey, config.LeaveKey}
 

@@ -195,12 +195,15 @@ func TestPasswordsTokensAndSingleBrokersAreNotSaved(t *testing.T) {
 	require.Equal(t, []metadata.Record{set("", "log.retention.ms")}, r.saved().Records)
 }
 
-func TestCredentialsAreNeverSavedInClear(t *testing.T) { // backup.BK7
+func TestCredentialsAreNotSavedInClearFromLevel9On(t *testing.T) { // backup.BK7
 	user, err := scram.ParseUser("SCRAM-SHA-256=[name=alice,password=hush]")
 	require.NoError(t, err)
 	for _, secret := range []string{"", strings.Repeat("s", 32)} {
 		r := newRig(t, memstore.New(), config.BackupSecretKey+"="+secret)
 		r.apply(&metadata.SCRAMCredentialRecord{User: user})
+		r.change()
+		require.Equal(t, []metadata.Record{&metadata.SCRAMCredentialRecord{User: user}}, r.saved().Records, "release 0.10.0 may still restore it")
+		r.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelRemovalRequests})
 		r.change()
 		s, err := Open(r.Context(), r.store, MetadataPrefix(owner))
 		require.NoError(t, err)

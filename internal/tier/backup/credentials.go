@@ -25,27 +25,35 @@ type Credentials struct {
 	sealed []byte
 }
 
-func credentialsOf(img *metadata.Image, secret string) (c Credentials, err error) {
+// addCredentials saves the users of an image. Below level 9 the cluster can go back to a release that restores only those among the
+// records, and would leave the others out without a word.
+func (m *Metadata) addCredentials(img *metadata.Image, secret string) error {
+	var users []string
 	var records []metadata.Record
 	for name, credentials := range img.SCRAMUsers() {
-		c.Users = append(c.Users, name)
+		users = append(users, name)
 		for _, u := range credentials {
 			records = append(records, &metadata.SCRAMCredentialRecord{User: u})
 		}
 	}
-	if secret == "" || len(records) == 0 {
-		return c, nil
+	if img.Feature(metadata.FeatureKbrokerVersion) < metadata.LevelRemovalRequests {
+		m.Records = append(m.Records, records...)
+		return nil
+	}
+	c := &m.Credentials
+	if c.Users = users; secret == "" || len(records) == 0 {
+		return nil
 	}
 	aead, err := cipherOf(secret)
 	if err != nil {
-		return c, err
+		return err
 	}
 	// The nonce derives from the content, so that unchanged users give the same bytes and cause no new copy (backup.BK2).
 	batch := metadata.AppendBatch(nil, records)
 	nonce := mac(mac([]byte(secret), []byte("nonce")), batch)[:aead.NonceSize()]
 	c.sealed = append(c.sealed, nonce...)
 	c.sealed = aead.Seal(c.sealed, nonce, batch, nil)
-	return c, nil
+	return nil
 }
 
 // Decrypt returns the records of the credentials, or why the secret does not give them.

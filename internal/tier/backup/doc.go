@@ -11,5 +11,5 @@
 //	backup.BK4  While the tier of a deleted topic is kept, each copy repeats what the previous one had of that topic.
 //	backup.BK5  A reader passes over a copy only if it is damaged, never because a request has failed, and says so.
 //	backup.BK6  The log ends in a copy of offsets (ends.go) are taken after the offsets were read.
-//	backup.BK7  A copy has SCRAM credentials only in encrypted form (credentials.go).
+//	backup.BK7  From level 9 on, a copy has SCRAM credentials only in encrypted form (credentials.go).
 package backup

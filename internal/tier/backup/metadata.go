@@ -23,8 +23,8 @@ type Metadata struct {
 	// DeletedTiers are the tiers that the cluster has given up, including those that it still keeps.
 	DeletedTiers   []model.UUID
 	NextProducerID int64
-	// Records has ACLs, quotas, schema ids, and the configs of everything but topics and single brokers. In a backup of release
-	// 0.10.0 or earlier, it has the SCRAM credentials too.
+	// Records has ACLs, quotas, schema ids, and the configs of everything but topics and single brokers. Before level 9,
+	// it has the SCRAM credentials too.
 	Records     []metadata.Record
 	Credentials Credentials
 }

@@ -291,7 +291,7 @@ func (w *Writer) metadataTasks(ctx context.Context, img *metadata.Image) []task 
 			return nil, err
 		}
 		m := metadataOf(img, cfg, append(deleted, earlier.Topics...))
-		if m.Credentials, err = credentialsOf(img, cfg.BackupSecret()); err != nil {
+		if err := m.addCredentials(img, cfg.BackupSecret()); err != nil {
 			return nil, err
 		}
 		if savesEnds(img) {

@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/jcmturner/gokrb5/v8/client"
@@ -34,7 +36,7 @@ type Login struct {
 // KeytabLogin returns a login at service/HOST that gets and renews its tickets with a keytab.
 func KeytabLogin(conf *Config, service string, k Keytab) *Login {
 	return &Login{service: service, lock: make(chan struct{}, 1), names: map[string]string{}, open: func() (*client.Client, error) {
-		keys, err := k.load()
+		keys, err := k.ownKeys()
 		if err != nil {
 			return nil, err
 		}
@@ -66,6 +68,13 @@ func requestTGT(c *client.Client) (*credentials.CCache, error) {
 		return nil, errors.New("the keytab has no key of a type that default_tkt_enctypes or permitted_enctypes allows")
 	}
 	reply, err := c.ASExchange(realm, req, 0)
+	if version, ok := missingVersion(err); ok { // Like Java, try the key with the highest version instead.
+		keys := c.Credentials.Keytab()
+		for i := range keys.Entries {
+			keys.Entries[i].KVNO = version
+		}
+		reply, err = c.ASExchange(realm, req, 0)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -80,6 +89,18 @@ func requestTGT(c *client.Client) (*credentials.CCache, error) {
 	cache := &credentials.CCache{Credentials: []*credentials.Credential{tgt}}
 	cache.DefaultPrincipal.Realm, cache.DefaultPrincipal.PrincipalName = realm, name
 	return cache, nil
+}
+
+var keyNotFound = regexp.MustCompile(`matching key not found in keytab.* kvno: (\d+)`)
+
+// missingVersion returns the key version of a KDC's reply that the keytab lacks. The library tells it only in the text of its error.
+func missingVersion(err error) (uint32, bool) {
+	match := keyNotFound.FindStringSubmatch(fmt.Sprint(err))
+	if match == nil {
+		return 0, false
+	}
+	version, err := strconv.ParseUint(match[1], 10, 32)
+	return uint32(version), err == nil
 }
 
 // CacheLogin returns a login at service/HOST that uses the ticket which kinit has left in a file.

@@ -124,6 +124,18 @@ func TestKeytabLoginAtAStrictKDC(t *testing.T) {
 	_, _, err = login.Authenticate(t.Context(), "other.invalid:9092")
 	require.NoError(t, err, "an expired ticket-granting ticket is replaced within the same attempt")
 	require.EqualValues(t, 2, kdc.logins.Load())
+
+	// The keytab has the right key under another version, and an outdated one that was added later.
+	kdc.exportAsVersion(7)
+	keys, err := keytab.load()
+	require.NoError(t, err)
+	require.NoError(t, keys.AddEntry("svc/app1", "TEST", "outdated", time.Now().Add(time.Hour), 6, aes))
+	(&realm{TB: t, keys: keys, path: kdc.path}).export()
+	login.Close()
+	_, token, err = login.Authenticate(t.Context(), "broker.invalid:9092")
+	require.NoError(t, err)
+	_, _, err = kdc.step(kdc.begin(), token)
+	require.NoError(t, err)
 }
 
 func TestEncryptionTypesAreJavas(t *testing.T) {

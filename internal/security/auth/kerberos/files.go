@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/jcmturner/gokrb5/v8/config"
@@ -143,6 +144,29 @@ func (k Keytab) principal() string { return fullName(k.name.NameString, k.realm)
 
 func fullName(components []string, realm string) string {
 	return strings.Join(components, "/") + "@" + realm
+}
+
+// ownKeys returns the keys of the principal, with the highest version first. Where Java takes that one, the library takes the first
+// with the latest timestamp, so they all get the same.
+func (k Keytab) ownKeys() (*keytab.Keytab, error) {
+	all, err := k.load()
+	if err != nil {
+		return nil, err
+	}
+	own := keytab.New()
+	for _, e := range all.Entries {
+		if e.Principal.Realm == k.realm && slices.Equal(e.Principal.Components, k.name.NameString) {
+			own.Entries = append(own.Entries, e)
+		}
+	}
+	sort.SliceStable(own.Entries, func(i, j int) bool {
+		a, b := &own.Entries[i], &own.Entries[j]
+		return cmp.Or(cmp.Compare(a.KVNO, b.KVNO), a.Timestamp.Compare(b.Timestamp)) > 0
+	})
+	for i := range own.Entries {
+		own.Entries[i].Timestamp = own.Entries[0].Timestamp
+	}
+	return own, nil
 }
 
 func (k Keytab) load() (keys *keytab.Keytab, err error) {

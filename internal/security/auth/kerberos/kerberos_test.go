@@ -168,6 +168,25 @@ func TestRefusedTicketsAreExplained(t *testing.T) {
 	require.NoError(t, try(func(a *attempt) { a.version = 2 }), "a new keytab needs no restart")
 }
 
+// exportAsVersion writes the keys under another version number than the KDC's, as ktutil does with a password.
+func (r *realm) exportAsVersion(version uint8) {
+	issuing := slices.Clone(r.keys.Entries)
+	for i := range r.keys.Entries {
+		r.keys.Entries[i].KVNO, r.keys.Entries[i].KVNO8 = uint32(version), version
+	}
+	r.export()
+	r.keys.Entries = issuing
+}
+
+func TestRightKeyWithAnotherVersionOpensATicket(t *testing.T) {
+	r := newRealm(t)
+	r.addKey(service, 3, aes)
+	r.exportAsVersion(1)
+	_, token := r.initiate(func(a *attempt) { a.version = 3 })
+	_, _, err := r.step(r.begin(), token)
+	require.NoError(t, err)
+}
+
 func TestKeytabErrorsHoldNoKey(t *testing.T) {
 	r := newRealm(t)
 	_, err := OpenKeytab(r.path, "kafka/other@TEST", "")

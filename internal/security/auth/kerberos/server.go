@@ -8,6 +8,7 @@ import (
 
 	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
 	"github.com/jcmturner/gokrb5/v8/iana/flags"
+	"github.com/jcmturner/gokrb5/v8/keytab"
 	"github.com/jcmturner/gokrb5/v8/messages"
 	"github.com/jcmturner/gokrb5/v8/types"
 
@@ -92,13 +93,12 @@ func (e *exchange) accept(token []byte, now time.Time) ([]byte, error) {
 }
 
 func (e *exchange) decrypt(req *messages.APReq) error {
-	keys, err := e.keytab.load()
+	keys, err := e.keytab.ownKeys()
 	if err != nil {
 		return err
 	}
 	t := &req.Ticket
-	key, _, err := keys.GetEncryptionKey(e.keytab.name, e.keytab.realm, t.EncPart.KVNO, t.EncPart.EType)
-	if err != nil || t.Decrypt(key) != nil {
+	if !opens(keys, t) {
 		return fmt.Errorf("the ticket is for %.200q with key version %d, and no key of %s in %s opens it: check the advertised host name, or export the keytab again",
 			fullName(t.SName.NameString, t.Realm), t.EncPart.KVNO, e.keytab.principal(), e.keytab.path)
 	}
@@ -106,6 +106,17 @@ func (e *exchange) decrypt(req *messages.APReq) error {
 		return errors.New("the authenticator does not belong to the ticket")
 	}
 	return nil
+}
+
+// opens decrypts a ticket with any key of its type. A keytab that was made from a password often has another version number than the
+// KDC, which Java accepts too. The number protects nothing, because it is sent in the clear.
+func opens(keys *keytab.Keytab, t *messages.Ticket) bool {
+	for _, entry := range keys.Entries {
+		if entry.Key.KeyType == t.EncPart.EType && t.Decrypt(entry.Key) == nil {
+			return true
+		}
+	}
+	return false
 }
 
 func checkTicket(ticket *messages.EncTicketPart, a *types.Authenticator, now time.Time) error {

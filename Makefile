@@ -165,7 +165,7 @@ isolation: ## the largest requests of every API under a memory limit; ten connec
 	$(GO) test -v -count=1 -timeout 0 -run '^TestLargestRequestsUnderAMemoryLimit$$' ./test/crash -isolation '$(or $(RUN),.)'
 
 .PHONY: leaks
-leaks: ## leak each kind of state until a broker in a cgroup of 128, 256 or 512 MiB refuses it; needs root and ten minutes: RUN=128
+leaks: ## leak each kind of state until brokers in cgroups of 128, 256 or 512 MiB refuse it, and restart them; needs root and half an hour: RUN=128
 	$(GO) test -v -count=1 -timeout 0 -run '^TestLeaksEndInARefusal$$/$(or $(RUN),.)' ./test/crash -leaks
 
 jitter: ## repeat tests while their goroutines pause at random; finds what depends on their order: PKGS=./internal/controller/quorum RUN=Observer FOR=5m

@@ -21,8 +21,8 @@ type ProducerIDs interface {
 	NextProducerID(ctx context.Context) (int64, error)
 }
 
-// Options configures a Coordinator. All fields but Led, PreferredLeader, Budget, AdmitID, Scheduler, ClockTrusted, Fenced and Durability
-// are required.
+// Options configures a Coordinator. All fields but Led, PreferredLeader, Budget, NodeID, AdmitID, Scheduler, ClockTrusted, Fenced and
+// Durability are required.
 type Options struct {
 	Log    coordinator.Log
 	Config config.Transactions
@@ -32,8 +32,9 @@ type Options struct {
 	Led func() []int32
 	// PreferredLeader returns the first replica of such a partition, whose limit on memory it counts against. It may be nil.
 	PreferredLeader func(partition int32) int32
-	// Budget is the memory that transactional ids share with other state.
+	// Budget is the memory that transactional ids share with other state. Only the partitions whose preferred leader is NodeID count.
 	Budget *statebudget.Budget
+	NodeID int32
 	// AdmitID returns the reason to refuse a new transactional id although the coordinator has room, or nil. It must not block.
 	AdmitID func() error
 	// Version returns the finalized level of the feature transaction.version.
@@ -52,6 +53,10 @@ type Options struct {
 	Durability Durability
 }
 
+// bytesPerEstimated is what transactional ids take of the Budget for each byte of their estimate. When one of three brokers stops, the
+// others must load half of its ids each, whatever their limits are.
+const bytesPerEstimated = 1.5
+
 // completionWait is how long a request waits for the previous transaction to complete before it gets CONCURRENT_TRANSACTIONS.
 // Completion usually takes a few milliseconds, while clients back off for 20 to 100.
 const completionWait = 100 * time.Millisecond
@@ -65,6 +70,7 @@ type Coordinator struct {
 	loops  loop.Group
 	stats  ShardStats
 	memory coordinator.Memory
+	share  *statebudget.Share
 	// inheritedChecks holds the transactional ids whose transactions a load has found open.
 	inheritedChecks *loop.WorkQueue[string]
 	// maxBytes is the memory of all ids from which new ones are refused, unless other state leaves less.
@@ -80,7 +86,8 @@ func New(o Options) (*Coordinator, error) {
 	}
 	c := &Coordinator{o: o, loops: loop.Group{Scheduler: o.Scheduler}, limitedLog: logging.Limit(o.Logger, time.Minute, 3)}
 	c.maxBytes = o.Config.MaxStateBytes()
-	c.memory.PreferredLeader, c.memory.Share = o.PreferredLeader, o.Budget.Share(o.Config.StateBytes, 1)
+	c.memory.PreferredLeader = o.PreferredLeader
+	c.share = o.Budget.Share(o.Config.StateBytes, bytesPerEstimated, func() int64 { return c.memory.Of(o.NodeID) })
 	c.sender = newMarkerSender(&o, c.complete)
 	c.inheritedChecks = c.newInheritedChecks()
 	rt, err := coordinator.New(coordinator.Options[*Shard]{

@@ -9,7 +9,7 @@ import (
 // Usage returns the estimated memory that counts against transaction.coordinator.max.bytes, and that limit.
 func (c *Coordinator) Usage() (used, limit int64) { return c.memory.Fullest(), c.limit() }
 
-func (c *Coordinator) limit() int64 { return c.memory.Share.Limit(c.maxBytes) }
+func (c *Coordinator) limit() int64 { return c.share.Limit(c.maxBytes) }
 
 // Problems says which transactions cannot complete, and whether new transactional ids are refused. It answers from memory.
 func (c *Coordinator) Problems() []model.Problem {

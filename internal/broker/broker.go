@@ -152,7 +152,7 @@ func New(o Options) (*Broker, error) {
 	b := &Broker{o: o, log: o.Logger, loops: loop.Group{Scheduler: o.Scheduler}}
 	b.rareLog = logging.Limit(o.Logger, time.Minute, 1)
 	b.producers.max, b.producers.arrived = o.Config.Log.MaxProducerIDs(), loop.NewHint()
-	b.producers.share = o.Budget.Share(o.Config.Log.ProducerIDs, config.ProducerIDBytes)
+	b.producers.share = o.Budget.Share(o.Config.Log.ProducerIDs, config.ProducerIDBytes, b.producers.count.Load)
 	b.work.added = loop.NewHint()
 	b.leaseWaits = leaseWaits{b: b, parked: loop.NewHint()}
 	b.syncs.strictest = noFlush

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/base/logging"
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/statebudget"
@@ -24,8 +25,8 @@ const (
 	// limit, and at least minReserve.
 	reservePart, minReserve = 16, 10 * ordinaryProducers
 	// recountPause is the shortest time between two counts of all producer ids.
-	recountPause = 10 * time.Second
-	// recountInterval is the wait for the next count while no new producer comes.
+	recountPause = 5 * time.Second
+	// recountInterval is the wait for the next count while no new producer comes and there is room.
 	recountInterval = time.Minute
 	// recountDelay lets producers that start together arrive first, because a count can miss those that come while it runs.
 	recountDelay = 100 * time.Millisecond
@@ -51,7 +52,7 @@ type producerLimit struct {
 
 func (l *producerLimit) usage() (used, limit int64) { return l.count.Load(), l.share.Limit(l.max) }
 
-func (l *producerLimit) reserve() int64 { return max(l.max/reservePart, minReserve) }
+func reserveAbove(limit int64) int64 { return max(limit/reservePart, minReserve) }
 
 func (l *producerLimit) fullestName() string {
 	name, _ := l.fullest.Load().(string)
@@ -61,7 +62,6 @@ func (l *producerLimit) fullestName() string {
 // added implements partition.Options.ProducersAdded.
 func (l *producerLimit) added(n int) {
 	l.count.Add(int64(n))
-	l.share.Add(int64(n))
 	l.arrived.Wake()
 }
 
@@ -79,27 +79,40 @@ func (l *producerLimit) forBatch(check *txnCheck) partition.ProducerLimit {
 func (l *producerLimit) AdmitProducer(known int) error {
 	used, limit := l.usage()
 	allowed := int64(ordinaryProducers)
-	if used >= limit+l.reserve() { // A leak has spread over many partitions, which cannot all have that many.
-		allowed = min(allowed, l.reserve()/max(1, l.logs.Load()))
+	if used >= limit+reserveAbove(limit) { // A leak has spread over many partitions, which cannot all have that many.
+		allowed = min(allowed, reserveAbove(limit)/max(1, l.logs.Load()))
 	}
 	if used < limit || int64(known) < allowed {
 		return nil
 	}
-	l.arrived.Wake() // Others may have expired.
 	l.refusedMs.Store(time.Now().UnixMilli())
 	return fmt.Errorf("the partition has %d producer ids, and the broker has reached producer.id.max.count (%d): "+
 		"reuse producers, or lower producer.id.expiration.ms: %w", known, limit, kerr.PolicyViolation)
 }
 
+func (l *producerLimit) reached() bool { return l.count.Load() >= l.share.Limit(l.max) }
+
 func (l *producerLimit) full() bool {
 	used, limit := l.usage()
-	return used >= limit+l.reserve()
+	return used >= limit+reserveAbove(limit)
 }
 
-// recountLoop corrects the count, more often while new producers come.
+// recountLoop corrects the count, more often while new producers come or are refused. The refusal advises a lower
+// producer.id.expiration.ms, so that does not wait for the next regular check.
 func (b *Broker) recountLoop(ctx context.Context) {
+	logger := logging.Limit(b.log, time.Minute, 1)
+	expirationWithRoom := b.Config().Log.ProducerIDExpiration
 	for b.loops.Sleep(ctx, recountInterval, b.producers.arrived) && b.loops.Sleep(ctx, recountDelay, nil) {
-		b.producers.recount(b.replicas, b.log)
+		expiration := b.Config().Log.ProducerIDExpiration
+		if expiration < expirationWithRoom && b.producers.reached() {
+			b.store.ExpireProducers()
+		}
+		b.producers.recount(b.replicas, logger)
+		if b.producers.reached() {
+			b.producers.arrived.Wake()
+		} else {
+			expirationWithRoom = expiration
+		}
 		b.loops.Sleep(ctx, recountPause, nil)
 	}
 }
@@ -119,12 +132,12 @@ func (l *producerLimit) recount(replicas iter.Seq[*replica], logger *zap.Logger)
 			most, fullest = n, r
 		}
 	}
-	l.share.Add(int64(total) - l.count.Swap(int64(total)))
+	l.count.Store(int64(total))
 	l.logs.Store(int64(logs))
 	if fullest != nil {
 		l.fullest.Store(fullest.tp.String())
 	}
-	if int64(total) >= l.share.Limit(l.max) && most >= ordinaryProducers {
+	if l.reached() && most >= ordinaryProducers {
 		logger.Warn("partitions with many producer ids refuse new producers (producer.id.max.count)",
 			zap.Int("producer_ids", total), zap.Stringer("fullest", fullest.tp), zap.Int("in_fullest", most))
 	}

@@ -3,8 +3,6 @@ package coordinator
 import (
 	"sync"
 	"sync/atomic"
-
-	"github.com/kbroker/kbroker/internal/base/statebudget"
 )
 
 // Memory adds up the estimated memory of a coordinator's state, for its limit. It is safe for concurrent use.
@@ -15,8 +13,6 @@ import (
 type Memory struct {
 	// PreferredLeader returns the first replica of a partition. If it is nil, all partitions count together.
 	PreferredLeader func(partition int32) int32
-	// Share counts all partitions towards the memory of the process. It may be nil.
-	Share *statebudget.Share
 
 	total atomic.Int64
 	// partitions maps the number of a partition to its *PartitionMemory.
@@ -44,19 +40,24 @@ func (m *Memory) Total() int64 { return m.total.Load() }
 
 // Fullest returns the most bytes that count against the limit of one broker.
 func (m *Memory) Fullest() (most int64) {
-	for _, bytes := range m.byBroker() {
-		most = max(most, bytes)
+	sums := map[int32]int64{}
+	for _, value := range m.partitions.Range {
+		p := value.(*PartitionMemory)
+		broker := p.broker()
+		sums[broker] += p.bytes.Load()
+		most = max(most, sums[broker])
 	}
 	return most
 }
 
-func (m *Memory) byBroker() map[int32]int64 {
-	sums := map[int32]int64{}
+// Of returns the bytes of the partitions whose preferred leader is a broker.
+func (m *Memory) Of(broker int32) (bytes int64) {
 	for _, value := range m.partitions.Range {
-		p := value.(*PartitionMemory)
-		sums[p.broker()] += p.bytes.Load()
+		if p := value.(*PartitionMemory); p.broker() == broker {
+			bytes += p.bytes.Load()
+		}
 	}
-	return sums
+	return bytes
 }
 
 func (p *PartitionMemory) broker() int32 {
@@ -71,11 +72,10 @@ func (p *PartitionMemory) Add(bytes int64) {
 	if p != nil {
 		p.bytes.Add(bytes)
 		p.all.total.Add(bytes)
-		p.all.Share.Add(bytes)
 	}
 }
 
 // Reached reports whether the partitions that have the same preferred leader as this one take at least limit bytes.
 func (p *PartitionMemory) Reached(limit int64) bool {
-	return p != nil && p.all.Total() >= limit && p.all.byBroker()[p.broker()] >= limit
+	return p != nil && p.all.Total() >= limit && p.all.Of(p.broker()) >= limit
 }

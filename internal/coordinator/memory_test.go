@@ -18,6 +18,7 @@ func TestStateCountsAgainstItsPreferredLeader(t *testing.T) {
 	m.Partition(-1).Add(1000)
 	require.EqualValues(t, 130, m.Total())
 	require.EqualValues(t, 70, m.Fullest())
+	require.EqualValues(t, 60, m.Of(2))
 	require.False(t, own.Reached(100) || inherited.Reached(100))
 
 	inherited.Add(40)

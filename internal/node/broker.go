@@ -85,6 +85,7 @@ func (n *Node) startBroker() error {
 	n.health.OnRequest.Add(n.broker.TransactionProblems)
 	n.monitorBroker()
 	n.spawn(n.erasure.Run)
+	n.spawn(plane.WatchFullBrokers)
 	n.run("share coordinator", n.shareStates.Run)
 	n.run("share sessions", n.shares.Run)
 	n.run("readers of tombstones", n.readers.Run)

@@ -79,8 +79,9 @@ func (n *Node) startServer() (err error) {
 	n.problems.Add(service.InternalTopicProblems)
 	n.run("automatic topic creation", service.Run)
 	n.health.OnRequest.Add(n.sasl.Tokens.ACLProblems)
-	service.FetchSessions().Share = n.stateBudget.Share(n.o.Config.Sockets.SessionPartitions, config.SessionPartitionBytes)
-	n.monitorLimits(service.FetchSessions(), lookups)
+	sessions := service.FetchSessions()
+	sessions.Share = n.stateBudget.Share(n.o.Config.Sockets.SessionPartitions, config.SessionPartitionBytes, sessions.Partitions)
+	n.monitorLimits(sessions, lookups)
 	n.o.Registry.MustRegister(service, service.ClientMetrics, service.ClientMetrics.Pushed())
 	if err := n.sockets.ResumeBrokers(); err != nil {
 		return err

@@ -160,9 +160,9 @@ func newBystander(p *process) (bystander, [16]byte) {
 	c, err := kgo.NewClient(kgo.SeedBrokers(p.addr), kgo.DefaultProduceTopic("other"), kgo.ConsumeTopics("other"), kgo.ProducerLinger(0))
 	require.NoError(p, err)
 	p.Cleanup(c.Close)
-	_, err = kadm.NewClient(c).CreateTopic(p.Context(), 1, 1, nil, "other")
+	_, err = kadm.NewClient(c).CreateTopic(p.Context(), 1, -1, nil, "other")
 	require.NoError(p, err)
-	topic, err := kadm.NewClient(c).CreateTopic(p.Context(), 100, 1, nil, "t")
+	topic, err := kadm.NewClient(c).CreateTopic(p.Context(), 100, -1, nil, "t")
 	require.NoError(p, err)
 	b := bystander{c}
 	_, err = b.round(p.Context()) // the first one creates the coordinator's topic
@@ -227,11 +227,15 @@ func (p *process) peakMiB() int {
 
 // startInCgroup starts the broker under a memory limit, which also applies to its later starts.
 func (p *process) startInCgroup(limitBytes int) {
-	p.prefix = []string{"sh", "-c", `echo $$ > "$0/cgroup.procs" && exec "$@"`, limitedCgroup(p.T, limitBytes)}
-	p.env = []string{"GOGC=", "GOMEMLIMIT="}
+	p.prefix = inCgroup(limitedCgroup(p.T, limitBytes))
 	p.Cleanup(p.kill) // before the cgroup is removed
 	p.start()
 	require.Contains(p, p.log.String(), "memory is limited by the cgroup")
+}
+
+// inCgroup returns the words before a command that run it in a cgroup, with the collector's defaults.
+func inCgroup(dir string) []string {
+	return []string{"sh", "-c", `echo $$ > "$0/cgroup.procs" && GOGC= GOMEMLIMIT= exec "$@"`, dir}
 }
 
 // limitedCgroup creates a cgroup with a memory limit and without swap, and returns its directory.
@@ -244,8 +248,8 @@ func limitedCgroup(t *testing.T, limitBytes int) string {
 		path, _, _ = bytes.Cut(path, []byte("\n"))
 		parent, limitFile, swapFile = "/sys/fs/cgroup/memory"+string(path), "memory.limit_in_bytes", "memory.swappiness"
 	}
-	dir := filepath.Join(parent, fmt.Sprint("kbroker-test-", os.Getpid()))
-	require.NoError(t, os.Mkdir(dir, 0o755), "run this test as root")
+	dir, err := os.MkdirTemp(parent, "kbroker-test-") //nolint:usetesting // it is a cgroup
+	require.NoError(t, err, "run this test as root")
 	t.Cleanup(func() { assert.NoError(t, os.Remove(dir)) })
 	require.NoError(t, os.WriteFile(filepath.Join(dir, limitFile), []byte(strconv.Itoa(limitBytes)), 0))
 	_ = os.WriteFile(filepath.Join(dir, swapFile), []byte("0"), 0) // a kernel without swap has no such file

@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -24,6 +25,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/protocol/record"
+	"github.com/kbroker/kbroker/test/compat/kafka"
+	"github.com/kbroker/kbroker/test/internal/kit"
 	"github.com/kbroker/kbroker/test/requestgen"
 )
 
@@ -42,7 +45,8 @@ const (
 )
 
 // Applications leak state until the broker refuses it. In containers of several sizes the broker survives that, a crash and a clean
-// restart, and the applications that were running go on. The test needs the permission to create a cgroup.
+// restart, and the applications that were running go on. So do three brokers in a rolling restart, although each then holds state for
+// another. The test needs the permission to create a cgroup.
 func TestLeaksEndInARefusal(t *testing.T) {
 	if !*runLeaks {
 		t.Skip("make leaks runs it")
@@ -65,6 +69,13 @@ func TestLeaksEndInARefusal(t *testing.T) {
 		} {
 			t.Run(fmt.Sprint(mib, " MiB/", story.name), func(t *testing.T) { surviveLeaks(t, mib, story.steps) })
 		}
+		for name, steps := range map[string][][]leak{
+			"groups first":    {{leakGroups}, {leakLongIDs}, {leakProducers(6)}, {leakFetchSessions}},
+			"producers first": {{leakProducers(6)}, {leakGroups}, {leakLongIDs}, {leakFetchSessions}},
+			"ids first":       {{leakLongIDs}, {leakGroups}, {leakProducers(6)}, {leakFetchSessions}},
+		} {
+			t.Run(fmt.Sprint(mib, " MiB/rolling restart, ", name), func(t *testing.T) { surviveRollingRestart(t, mib, steps) })
+		}
 	}
 }
 
@@ -73,28 +84,62 @@ func surviveLeaks(t *testing.T, mib int, steps [][]leak) {
 	p.startInCgroup(mib << 20)
 	apps := newApplications(p)
 	var next atomic.Int64
-	fill := func() {
-		for _, step := range steps {
-			var leaking sync.WaitGroup
-			for _, l := range step {
-				for range 8 {
-					leaking.Go(func() { assert.ErrorIs(t, l.untilError(p.addr, &next), errRefused) })
-				}
-			}
-			leaking.Wait()
-		}
-		time.Sleep(2 * pointInterval)
-	}
-	first := apps.runDuring(p, fill)
+	fill := func() { leakUntilRefused(t, steps, &next, p.addr) }
+	first := apps.runDuring(t, fill, p.cmd.Process.Pid)
 	leaked := next.Load()
 	p.kill()
 	p.start()
-	afterCrash := apps.runDuring(p, fill)
+	afterCrash := apps.runDuring(t, fill, p.cmd.Process.Pid)
 	require.Zero(t, p.terminate())
 	p.start()
-	afterStop := apps.runDuring(p, fill)
+	afterStop := apps.runDuring(t, fill, p.cmd.Process.Pid)
 	t.Logf("refused after %d, and %d with the restarts; anonymous memory peaked at %d, %d and %d MiB",
 		leaked, next.Load(), first, afterCrash, afterStop)
+}
+
+func surviveRollingRestart(t *testing.T, mib int, steps [][]leak) {
+	cgroups := []string{limitedCgroup(t, mib<<20), limitedCgroup(t, mib<<20), limitedCgroup(t, mib<<20)} // They outlive the nodes.
+	c := kit.Prepare(t, kit.Workspace(t), kafka.Options{Nodes: len(cgroups), Binary: kbroker(t)},
+		"default.replication.factor=3", "offsets.topic.num.partitions=50", "transaction.state.log.num.partitions=50")
+	for i, n := range c.Nodes() {
+		n.Wrapper = inCgroup(cgroups[i])
+	}
+	require.NoError(t, c.StartAll(t.Context()))
+	apps := newApplications(&process{T: t, addr: c.Node(1).Addr})
+	var next atomic.Int64
+	fill := func(nodes []*kafka.Node) (peak int) {
+		var addresses []string
+		var pids []int
+		for _, n := range nodes {
+			addresses, pids = append(addresses, n.Addr), append(pids, n.PID())
+		}
+		return apps.runDuring(t, func() { leakUntilRefused(t, steps, &next, addresses...) }, pids...)
+	}
+	peaks := []int{fill(c.Nodes())}
+	for i, n := range c.Nodes() {
+		c.StopNodes(n)
+		peaks = append(peaks, fill(slices.Delete(c.Nodes(), i, i+1)))
+		c.StartNodes(n)
+		_, err := c.Admin().ElectLeaders(t.Context(), kadm.ElectPreferredReplica, c.AwaitInSync().TopicsSet())
+		require.NoError(t, err)
+	}
+	peaks = append(peaks, fill(c.Nodes()))
+	require.NoError(t, kit.UnexpectedExit(c.Nodes()...))
+	t.Logf("anonymous memory peaked at %v MiB before, during and after the three stops", peaks)
+}
+
+// leakUntilRefused runs each step until all brokers have refused its leaks.
+func leakUntilRefused(t *testing.T, steps [][]leak, next *atomic.Int64, addresses ...string) {
+	for _, step := range steps {
+		var leaking sync.WaitGroup
+		for _, l := range step {
+			for _, address := range slices.Repeat(addresses, 8) {
+				leaking.Go(func() { assert.ErrorIs(t, l.untilError(address, next), errRefused) })
+			}
+		}
+		leaking.Wait()
+	}
+	time.Sleep(2 * pointInterval)
 }
 
 // applications are those that ran before the leak: a producer, a consumer with its group, and a transactional producer.
@@ -105,7 +150,7 @@ type applications struct {
 
 func newApplications(p *process) applications {
 	other, _ := newBystander(p)
-	_, err := kadm.NewClient(other.Client).CreateTopic(p.Context(), leakPartitions, 1, nil, leakTopic)
+	_, err := kadm.NewClient(other.Client).CreateTopic(p.Context(), leakPartitions, -1, nil, leakTopic)
 	require.NoError(p, err)
 	transactional, err := kgo.NewClient(kgo.SeedBrokers(p.addr), kgo.DefaultProduceTopic(leakTopic), kgo.TransactionalID("running"))
 	require.NoError(p, err)
@@ -130,8 +175,8 @@ func (a applications) work(ctx context.Context) error {
 	return a.transactional.EndTransaction(ctx, kgo.TryCommit)
 }
 
-// runDuring lets the applications work until f has returned. It returns the most anonymous memory that it has seen, in MiB.
-func (a applications) runDuring(p *process, f func()) (peak int) {
+// runDuring lets the applications work until f has returned. It returns the most anonymous memory that it has seen in a broker, in MiB.
+func (a applications) runDuring(t *testing.T, f func(), brokerPIDs ...int) (peak int) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -139,13 +184,14 @@ func (a applications) runDuring(p *process, f func()) (peak int) {
 	}()
 	defer func() { <-done }()
 	for {
-		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.cmd.Process.Pid))
-		require.NoError(p, err)
-		anonymous := regexp.MustCompile(`RssAnon:\s*(\d+) kB`).FindSubmatch(status)
-		require.NotNil(p, anonymous, "the broker was killed")
-		kiB, _ := strconv.Atoi(string(anonymous[1]))
-		peak = max(peak, kiB>>10)
-		require.NoError(p, a.work(p.Context()))
+		for _, pid := range brokerPIDs {
+			status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+			anonymous := regexp.MustCompile(`RssAnon:\s*(\d+) kB`).FindSubmatch(status)
+			require.NotNil(t, anonymous, "the broker was killed: %v", err)
+			kiB, _ := strconv.Atoi(string(anonymous[1]))
+			peak = max(peak, kiB>>10)
+		}
+		require.NoError(t, a.work(t.Context()))
 		select {
 		case <-done:
 			return peak
@@ -163,9 +209,11 @@ func (l leak) untilError(address string, next *atomic.Int64) error {
 	defer conn.Close()
 	for {
 		conn.SetDeadline(time.Now().Add(waitTimeout))
-		if err := l(&rawConn{conn}, next.Add(1)); kerr.IsRetriable(err) {
+		switch err := l(&rawConn{conn}, next.Add(1)); {
+		case err == nil, errors.Is(err, kerr.NotCoordinator): // That name belongs to another broker.
+		case kerr.IsRetriable(err):
 			time.Sleep(100 * time.Millisecond)
-		} else if err != nil {
+		default:
 			return err
 		}
 	}
@@ -198,7 +246,7 @@ func refusedIf(code int16, refusal *kerr.Error) error {
 	return kerr.ErrorForCode(code)
 }
 
-// produce writes one batch to each of the first partitions.
+// produce writes one batch to each of the first partitions that the broker leads. It returns the result of the first.
 func (c *rawConn) produce(transactionalID *string, producerID int64, partitions int32) error {
 	b := record.NewBuilder(record.Options{Idempotent: true, ProducerID: producerID, Transactional: transactionalID != nil})
 	b.Add(time.Now().UnixMilli(), nil, make([]byte, 200))
@@ -212,7 +260,12 @@ func (c *rawConn) produce(transactionalID *string, producerID int64, partitions 
 	if err := c.ask(req, &resp); err != nil {
 		return err
 	}
-	return refusedIf(resp.Topics[0].Partitions[0].ErrorCode, kerr.PolicyViolation)
+	for _, p := range resp.Topics[0].Partitions {
+		if p.ErrorCode != kerr.NotLeaderForPartition.Code {
+			return refusedIf(p.ErrorCode, kerr.PolicyViolation)
+		}
+	}
+	return kerr.NotLeaderForPartition
 }
 
 func leakProducers(partitions int32) leak {
@@ -220,19 +273,33 @@ func leakProducers(partitions int32) leak {
 	return func(c *rawConn, n int64) error { return c.produce(nil, unusedIDs+n, partitions) }
 }
 
+func (c *rawConn) initProducer(transactionalID string) (producerID int64, err error) {
+	var resp kmsg.InitProducerIDResponse
+	req := &kmsg.InitProducerIDRequest{Version: 4, TransactionalID: &transactionalID, TransactionTimeoutMillis: 60_000, ProducerID: -1, ProducerEpoch: -1}
+	if err := c.ask(req, &resp); err != nil {
+		return 0, err
+	}
+	return resp.ProducerID, refusedIf(resp.ErrorCode, kerr.PolicyViolation)
+}
+
+// leakLongIDs writes no records, so it is the memory of the coordinators that runs out.
+func leakLongIDs(c *rawConn, n int64) error {
+	_, err := c.initProducer(fmt.Sprintf("%01000d", n))
+	return err
+}
+
 func leakTransactionalIDs(partitions int32) leak {
 	return func(c *rawConn, n int64) error {
 		id := fmt.Sprint("leaked-transactional-id-", n)
-		var producer kmsg.InitProducerIDResponse
-		req := &kmsg.InitProducerIDRequest{Version: 4, TransactionalID: &id, TransactionTimeoutMillis: 60_000, ProducerID: -1, ProducerEpoch: -1}
-		if err := errors.Join(c.ask(req, &producer), refusedIf(producer.ErrorCode, kerr.PolicyViolation)); err != nil {
+		producerID, err := c.initProducer(id)
+		if err != nil {
 			return err
 		}
-		if err := c.produce(&id, producer.ProducerID, partitions); err != nil {
+		if err := c.produce(&id, producerID, partitions); err != nil {
 			return err
 		}
 		var ended kmsg.EndTxnResponse
-		err := c.ask(&kmsg.EndTxnRequest{Version: 5, TransactionalID: id, ProducerID: producer.ProducerID, Commit: true}, &ended)
+		err = c.ask(&kmsg.EndTxnRequest{Version: 5, TransactionalID: id, ProducerID: producerID, Commit: true}, &ended)
 		return errors.Join(err, kerr.ErrorForCode(ended.ErrorCode))
 	}
 }

@@ -83,6 +83,13 @@ func (l *Log) retain(ctx context.Context) {
 	}
 }
 
+// ExpireProducers applies producer.id.expiration.ms to all logs now.
+func (s *Store) ExpireProducers() {
+	for _, d := range s.dirs {
+		s.expireProducers(d)
+	}
+}
+
 func (s *Store) expireProducers(d *dir) {
 	now, expiration := time.Now(), s.o.Config().Log.ProducerIDExpiration
 	if !s.o.ClockTrusted(now) {

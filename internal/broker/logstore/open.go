@@ -173,6 +173,9 @@ func (s *Store) Activate(logs []*Log) {
 		default:
 			l.needsUpkeep()
 			l.needsPoint()
+			if first && s.o.ProducersAdded != nil {
+				s.o.ProducersAdded(l.Partition().ProducerCount())
+			}
 			l.prepareSyncs()
 			l.reportDamage()
 			if to := l.interruptedMove.Swap(nil); to != nil {

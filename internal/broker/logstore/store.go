@@ -40,7 +40,7 @@ type Options struct {
 	DirFailed func(*logdir.Dir)
 	// Damaged is called when a log has new holes. It may run under the locks of the log and must not block. It may be nil.
 	Damaged func(Owner)
-	// ProducersAdded is that of partition.Options. It may be nil.
+	// ProducersAdded is that of partition.Options, and is also told of the producers that a start has loaded. It may be nil.
 	ProducersAdded func(n int)
 	// InUse reports whether the owner of an active log answers for it. It does not while the log waits for Delete. Nil means always.
 	InUse func(*Log) bool

@@ -49,8 +49,9 @@ type Options struct {
 	Led func() []int32
 	// PreferredLeader returns the first replica of such a partition, whose limit on memory it counts against. It may be nil.
 	PreferredLeader func(partition int32) int32
-	// Budget is the memory that groups share with other state. It may be nil.
+	// Budget is the memory that groups share with other state. It may be nil. Only the partitions whose preferred leader is NodeID count.
 	Budget *statebudget.Budget
+	NodeID int32
 	// ShareStates gives access to the progress of share groups. Only they need it.
 	ShareStates sharestate.Persister
 	// EndOffsets asks the leaders for their high watermarks. It leaves out the partitions for which it gets none, and it is
@@ -112,6 +113,7 @@ type Coordinator struct {
 	markers markerCounts
 	stats   counters
 	memory  coordinator.Memory
+	share   *statebudget.Share
 	// maxBytes is the memory of all groups from which new ones are refused, unless other state leaves less.
 	maxBytes   int64
 	limitedLog *zap.Logger
@@ -127,7 +129,8 @@ func New(o Options) (*Coordinator, error) {
 	}
 	c, cfg := &Coordinator{opts: o, loops: loop.Group{Scheduler: o.Scheduler}, initializations: detached.New(o.Scheduler)}, o.Config()
 	c.maxBytes, c.limitedLog = cfg.Groups.MaxStateBytes(), logging.Limit(o.Logger, time.Minute, 3)
-	c.memory.PreferredLeader, c.memory.Share = o.PreferredLeader, o.Budget.Share(cfg.Groups.StateBytes, bytesPerEstimated)
+	c.memory.PreferredLeader = o.PreferredLeader
+	c.share = o.Budget.Share(cfg.Groups.StateBytes, bytesPerEstimated, func() int64 { return c.memory.Of(o.NodeID) })
 	rt, err := coordinator.New(coordinator.Options[*shard]{
 		Topic: model.GroupMetadataTopic, Log: o.Log, NewShard: c.newShard, Logger: o.Logger, Scheduler: o.Scheduler,
 		Workers: int(cfg.Groups.Threads), CommitTimeout: cfg.Offsets.CommitTimeout, LoadBytes: int(cfg.Offsets.LoadBuffer),

@@ -29,7 +29,7 @@ func (c *Coordinator) checkRoom(memory *coordinator.PartitionMemory, group strin
 // Usage returns the estimated memory that counts against group.coordinator.max.bytes, and that limit. It is safe for concurrent use.
 func (c *Coordinator) Usage() (used, limit int64) { return c.memory.Fullest(), c.limit() }
 
-func (c *Coordinator) limit() int64 { return c.memory.Share.Limit(c.maxBytes) }
+func (c *Coordinator) limit() int64 { return c.share.Limit(c.maxBytes) }
 
 // Problems reports a coordinator that refuses new groups. It is safe for concurrent use.
 func (c *Coordinator) Problems() []model.Problem {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker"
 	"github.com/kbroker/kbroker/internal/broker/sharefetch"
@@ -25,8 +26,8 @@ type Options struct {
 	Peers txncoord.Peers
 }
 
-// Plane is a broker and its coordinators. Its owner calls Start, runs the coordinators, Readers and Shares, and passes every metadata change to
-// Broker.Apply. To stop, it ends the coordinators first and then closes the broker.
+// Plane is a broker and its coordinators. Its owner calls Start, runs the coordinators, Readers, Shares and WatchFullBrokers, and passes every
+// metadata change to Broker.Apply. To stop, it ends the coordinators first and then closes the broker.
 type Plane struct {
 	Broker       *broker.Broker
 	Groups       *group.Coordinator
@@ -34,12 +35,15 @@ type Plane struct {
 	ShareStates  *share.Coordinator
 	Shares       *sharefetch.Manager
 	Readers      *readers.Service
+
+	txnRouter *txnRouter
 }
 
 // New builds the components and starts nothing. It returns a Plane even with an error; a Broker in it must be closed.
 func New(o Options) (p *Plane, err error) {
 	p = &Plane{}
-	router := &txnRouter{o: o, plane: p}
+	router := &txnRouter{o: o, plane: p, full: fullBrokers{added: loop.NewHint()}}
+	p.txnRouter = router
 	b, log := o.Broker, o.Broker.Logger
 	b.Logger, b.Transactions = log.Named("broker"), router
 	b.ImageChanged = func(d *metadata.Delta) {
@@ -63,7 +67,7 @@ func New(o Options) (p *Plane, err error) {
 		Partitions: func() int32 { return p.partitionCount(model.GroupMetadataTopic, config().Offsets.TopicPartitions) },
 		Led:        o.led(model.GroupMetadataTopic), PreferredLeader: o.preferredLeader(model.GroupMetadataTopic),
 		EndOffsets: shares.EndOffsets,
-		Readers:    p.Readers, ClockTrusted: b.ClockTrusted, Budget: b.Budget,
+		Readers:    p.Readers, ClockTrusted: b.ClockTrusted, NodeID: b.NodeID, Budget: b.Budget,
 	})
 	if err != nil {
 		return p, err
@@ -71,7 +75,7 @@ func New(o Options) (p *Plane, err error) {
 	p.Transactions, err = txncoord.New(txncoord.Options{
 		Log: p.Broker.CoordinatorLog(), Config: b.Config.Transactions, ProducerIDs: p.Broker.Registration(),
 		Leaders: router, Markers: router, Fenced: router.fenced, Durability: router, Budget: b.Budget, AdmitID: router.admitID,
-		Logger: log.Named("transactions"), Scheduler: b.Scheduler, ClockTrusted: b.ClockTrusted,
+		Logger: log.Named("transactions"), Scheduler: b.Scheduler, ClockTrusted: b.ClockTrusted, NodeID: b.NodeID,
 		Partitions: func() int32 {
 			return p.partitionCount(model.TransactionStateTopic, config().Transactions.TopicPartitions)
 		},

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -47,6 +48,8 @@ type Cache struct {
 
 	// sessions has the *session of each id in mu.byID. It is changed under mu and read without it.
 	sessions sync.Map
+	// partitions counts those of all sessions. It is changed under mu too.
+	partitions atomic.Int64
 
 	mu struct {
 		sync.Mutex
@@ -56,7 +59,6 @@ type Cache struct {
 		order      *evictionOrder
 		dropped    []*session // to be closed
 		evicted    int64
-		partitions int64 // partitions of all sessions
 	}
 }
 
@@ -104,7 +106,7 @@ type Stats struct {
 func (c *Cache) Stats() Stats {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return Stats{Sessions: int64(len(c.mu.byID)), Partitions: c.mu.partitions, Evicted: c.mu.evicted}
+	return Stats{Sessions: int64(len(c.mu.byID)), Partitions: c.Partitions(), Evicted: c.mu.evicted}
 }
 
 // Context is the session state of one Fetch request.
@@ -212,16 +214,14 @@ func hasImpossibleName(parts []broker.FetchPartition) bool {
 
 // hasRoomLocked reports whether the sessions may have so many more partitions.
 func (c *Cache) hasRoomLocked(privileged bool, more int) bool {
-	return privileged || more <= 0 || c.mu.partitions+int64(more) <= c.PartitionLimit()
+	return privileged || more <= 0 || c.Partitions()+int64(more) <= c.PartitionLimit()
 }
 
 // PartitionLimit returns MaxPartitions, or less while other state needs the memory.
 func (c *Cache) PartitionLimit() int64 { return c.Share.Limit(c.MaxPartitions) }
 
-func (c *Cache) countPartitionsLocked(more int) {
-	c.mu.partitions += int64(more)
-	c.Share.Add(int64(more))
-}
+// Partitions returns how many partitions all sessions have. It takes no lock.
+func (c *Cache) Partitions() int64 { return c.partitions.Load() }
 
 // refuse returns the error for a request that switches between topic names and ids. A wrong epoch is reported first.
 func (s *session) refuse(epoch int32) error {
@@ -300,7 +300,7 @@ func (c *Cache) addLocked(now time.Time, fc *Context, results []broker.FetchedPa
 		c.mu.byFollower[fc.scope.Replica] = append(c.mu.byFollower[fc.scope.Replica], e)
 	}
 	c.sessions.Store(id, s)
-	c.countPartitionsLocked(e.partitions)
+	c.partitions.Add(int64(e.partitions))
 	return id
 }
 
@@ -360,7 +360,7 @@ func (c *Cache) dropLocked(e *sessionEntry) {
 	c.mu.order.remove(e)
 	delete(c.mu.byID, e.id)
 	c.sessions.Delete(e.id)
-	c.countPartitionsLocked(-e.partitions)
+	c.partitions.Add(-int64(e.partitions))
 	c.mu.dropped = append(c.mu.dropped, e.session)
 }
 
@@ -404,7 +404,7 @@ func (c *Cache) touch(s *session, now time.Time, partitions int, maxWait time.Du
 		return false, true
 	}
 	fits = c.hasRoomLocked(s.privileged, partitions-e.partitions)
-	c.countPartitionsLocked(partitions - e.partitions)
+	c.partitions.Add(int64(partitions - e.partitions))
 	e.used, e.maxWait, e.partitions = now, maxWait, partitions
 	if fits {
 		s.touched.Store(&sessionUse{at: now, partitions: partitions, maxWait: maxWait})

@@ -42,8 +42,22 @@ func TestProducersThatLeakIntoManyPartitionsAreRefused(t *testing.T) {
 	})
 }
 
-// Only one broker has the partitions, and all three coordinate the leaked ids.
 func TestCoordinatorsEndALeakOfTransactionalProducers(t *testing.T) {
+	for name, remedy := range map[string]func(t *testing.T, c *harness.Cluster){
+		"the producers expire": func(*testing.T, *harness.Cluster) { time.Sleep(20 * time.Minute) },
+		"the expiration is lowered": func(t *testing.T, c *harness.Cluster) {
+			cl := c.Client()
+			defer cl.Close()
+			require.NoError(t, harness.SetConfigVia(t, cl, kmsg.ConfigResourceTypeBroker, "", "producer.id.expiration.ms", "1000"))
+		},
+		"the full broker stops": func(t *testing.T, c *harness.Cluster) { require.NoError(t, c.Nodes[1].Stop()) },
+	} {
+		t.Run(name, func(t *testing.T) { leakTransactionalProducers(t, remedy) })
+	}
+}
+
+// Only one broker has the partitions, and all three coordinate the leaked ids.
+func leakTransactionalProducers(t *testing.T, remedy func(t *testing.T, c *harness.Cluster)) {
 	synctest.Test(t, func(t *testing.T) {
 		const partitions = 100
 		c := harness.NewCluster(t, harness.ThreeCombined, smallProducerLimit, "transaction.state.log.num.partitions=3",
@@ -88,9 +102,18 @@ func TestCoordinatorsEndALeakOfTransactionalProducers(t *testing.T) {
 		defer restarted.Close()
 		require.NoError(t, transact(restarted), "a known id goes on")
 
-		time.Sleep(25 * time.Minute)
-		for i := range 3 {
-			require.NoError(t, leak(1000+i), "expired producers make room")
+		time.Sleep(time.Minute)
+		for i := range 6 {
+			require.ErrorIs(t, leak(500+i), kerr.PolicyViolation, "the refusal lasts as long as its cause")
+		}
+
+		remedy(t, c)
+		time.Sleep(10 * time.Second)
+		for i := range 6 {
+			cl := connect(fmt.Sprint("new", i))
+			_, _, err := cl.ProducerID(t.Context())
+			cl.Close()
+			require.NoError(t, err)
 		}
 	})
 }

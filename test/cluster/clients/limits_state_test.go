@@ -179,8 +179,7 @@ func TestProducerIDsAreLimited(t *testing.T) {
 		storeTransactionRecord(w, "job", kmsg.TxnMetadataValue{ProducerID: 5, ProducerEpoch: math.MaxInt16 - 2, TimeoutMillis: 60_000,
 			LastUpdateTimestamp: time.Now().UnixMilli()})
 		w.Restart()
-		time.Sleep(2 * time.Minute)
-		require.Contains(t, limitWarning(w), "1101 of 1100", "the ids are counted without a new producer")
+		require.Contains(t, limitWarning(w), "1101 of 1100", "the ids are counted at once, without a new producer")
 		requireRotatingProducerGoesOn(w, "job")
 		require.Equal(t, kerr.PolicyViolation.Code, produce(0, n, 0))
 

@@ -25,6 +25,7 @@ import (
 	"github.com/kbroker/kbroker/internal/node"
 	"github.com/kbroker/kbroker/internal/node/logoutput"
 	_ "github.com/kbroker/kbroker/internal/security/auth/mskiam"
+	"github.com/kbroker/kbroker/internal/server/sockets"
 	_ "github.com/kbroker/kbroker/internal/tier/holder/clouds"
 	_ "github.com/kbroker/kbroker/internal/tier/holder/s3"
 )
@@ -99,7 +100,7 @@ func runNode(ctx context.Context, o config.Options, out, errOut io.Writer) error
 	executable, _ := os.Executable() // without it the banner uses the plain name
 	hostName := node.ChooseHostName(ctx, cfg, log)
 	wait, err := node.Serve(ctx, node.Options{
-		Config: cfg, FS: vfs.OS{}, HostName: hostName, Listen: net.Listen, Logger: log, LogOutput: logOutput,
+		Config: cfg, FS: vfs.OS{}, HostName: hostName, Listen: net.Listen, Reserve: sockets.Reserve, Logger: log, LogOutput: logOutput,
 		Banner: out, Command: shellCommand(executable), Version: command.BuildVersion(version).Version,
 	})
 	if err != nil {

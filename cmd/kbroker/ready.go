@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,7 +28,8 @@ func readyCommand(out io.Writer) *cobra.Command {
 		Use:   "ready",
 		Short: "Check whether the node on this machine is ready",
 		Long: "Ask the node on this machine for /readyz, and exit with 1 unless it is ready. Give this command the node's own\n" +
-			"configuration. If http.listener is off, it only checks that the first listener accepts connections.",
+			"configuration. If http.listener is off, it only checks that the node accepts connections,\n" +
+			"which a broker does once it can serve clients.",
 		Example: "  kbroker ready --config server.properties",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -46,12 +48,18 @@ func readyCommand(out io.Writer) *cobra.Command {
 	return c
 }
 
+// lastToOpen returns a listener of the broker if there is one, because those of a controller are open during the whole start.
+func lastToOpen(node *config.Node) config.Listener {
+	i := slices.IndexFunc(node.Listeners, func(l config.Listener) bool { return !slices.Contains(node.ControllerListeners, l.Name) })
+	return node.Listeners[max(i, 0)]
+}
+
 // probe relies on the dialer to take an empty or unspecified host for this machine.
 func probe(ctx context.Context, cfg *config.Config) error {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	if cfg.HTTP.Listener == "" {
-		conn, err := new(net.Dialer).DialContext(ctx, "tcp", cfg.Node.Listeners[0].Address())
+		conn, err := new(net.Dialer).DialContext(ctx, "tcp", lastToOpen(&cfg.Node).Address())
 		if err != nil {
 			return fmt.Errorf("%w; the node is stopped or still starting, and its log says what a start is waiting for", err)
 		}

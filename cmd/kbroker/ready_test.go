@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -24,4 +25,21 @@ func TestReadyAsksTheConfiguredNode(t *testing.T) {
 		require.Equal(t, 1, code)
 		require.Contains(t, errOut, "the node is stopped or still starting")
 	}
+}
+
+func TestReadyWaitsForTheBrokerWhicheverListenerComesFirst(t *testing.T) {
+	controller, broker := httptest.NewServer(nil), httptest.NewServer(nil)
+	defer controller.Close()
+	ready := func(roles string, listeners ...string) int {
+		code, _, _ := runCommand(t, "ready", "--override", "http.listener=", "--override", "process.roles="+roles, "--override", "node.id=1",
+			"--override", "controller.quorum.voters=1@"+controller.Listener.Addr().String(), "--override", "controller.listener.names=CONTROLLER",
+			"--override", "listeners="+strings.Join(listeners, ","))
+		return code
+	}
+	forControllers, forClients := "CONTROLLER://"+controller.Listener.Addr().String(), "PLAINTEXT://"+broker.Listener.Addr().String()
+	require.Zero(t, ready("broker,controller", forControllers, forClients))
+	broker.Close()
+	require.Equal(t, 1, ready("broker,controller", forControllers, forClients))
+	require.Equal(t, 1, ready("broker,controller", forClients, forControllers))
+	require.Zero(t, ready("controller", forControllers))
 }

@@ -75,6 +75,8 @@ type Options struct {
 	HostName *hostname.Choice
 	// Listen opens a socket; net.Listen in production.
 	Listen func(network, address string) (net.Listener, error)
+	// Reserve keeps a port for a later Listen; sockets.Reserve in production. Nil means sockets.ReserveByListening.
+	Reserve sockets.ReserveFunc
 	// Dial opens a connection to another node. Nil means peer.DialTCP.
 	Dial   func(ctx context.Context, network, address string) (net.Conn, error)
 	Logger *zap.Logger
@@ -179,6 +181,9 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 	if o.Dial == nil {
 		o.Dial = peer.DialTCP
 	}
+	if o.Reserve == nil {
+		o.Reserve = sockets.ReserveByListening(o.Listen)
+	}
 	if o.Registry == nil {
 		o.Registry = prometheus.NewRegistry()
 		o.Registry.MustRegister(collectors.NewGoCollector(),
@@ -262,12 +267,11 @@ func (n *Node) start(ctx context.Context) error {
 		n.loadCredentials,
 		n.openDisks,
 		// ports.go explains when the ports open and close.
-		func() error { return n.sockets.Open(&n.o.Config.Node, n.o.Listen) },
+		func() error { return n.sockets.Open(&n.o.Config.Node, n.o.Listen, n.o.Reserve) },
 		n.prepareCluster,
 		n.listenForSchemas,
 		n.openLossJournal,
 		n.startConsole,
-		n.refuseClients,
 		n.banner,
 		n.announce("it is waiting to take over from Apache Kafka's controllers; kbroker takeover status shows the next step"),
 		func() error { return n.takeover.AwaitHandover(ctx, n.serveHandover, n.admitsEarly()) },

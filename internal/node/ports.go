@@ -10,21 +10,17 @@ import (
 // Many clients depend on when Apache Kafka opens and closes a port, although the protocol says nothing about that. So the ports for
 // clients go through this sequence, which make maintenance compares with Kafka's:
 //
-//	start  1. They are opened with the other sockets, so that a port in use is reported before anything is written.
-//	       2. They are closed again, and refuse connections for as long as the start takes (refuseClients).
-//	       3. They are opened when every API can be served (startServer).
+//	start  1. They are bound with the other sockets, so that a port in use is reported before anything is written.
+//	       2. They refuse connections for as long as the start takes (sockets.Reserve).
+//	       3. They listen when every API can be served (startServer).
 //	stop   4. The broker hands over its partitions (controlledShutdown).
 //	       5. It goes on answering, so that its clients learn where the partitions went (redirectClients).
 //	       6. The controller fences it, which takes it off the list of brokers that clients get.
 //	       7. The ports are closed. Each connection answers what it has received, apart from a waiting fetch, and ends (server.Shutdown).
-
-// refuseClients closes the ports for clients until the broker can answer there.
 //
 // A start can wait for minutes, for example for the controllers. A new client that is refused tries its next bootstrap address at once.
-// If it were accepted and got no answer, it would wait for its timeout of 15 to 75 seconds, beside brokers that are healthy.
-func (n *Node) refuseClients() error {
-	return n.sockets.SuspendBrokers() // mutant: ports/accept-while-starting
-}
+// If it were accepted and got no answer, it would wait for its timeout of 15 to 75 seconds, beside brokers that are healthy. And scripts
+// wait for a port to accept a connection, so one that has opened must stay open.
 
 // redirectTime is how long Kafka's brokers answer after a handover, because they wait for their next heartbeat. It has to be well above
 // a second, which is how often @platformatic/kafka retries.

@@ -83,7 +83,7 @@ func (n *Node) startServer() (err error) {
 	sessions.Share = n.stateBudget.Share(n.o.Config.Sockets.SessionPartitions, config.SessionPartitionBytes, sessions.Partitions)
 	n.monitorLimits(sessions, lookups)
 	n.o.Registry.MustRegister(service, service.ClientMetrics, service.ClientMetrics.Pushed())
-	if err := n.sockets.ResumeBrokers(); err != nil {
+	if err := n.sockets.ListenForClients(); err != nil {
 		return err
 	}
 	n.server, err = n.serve(&n.sockets.Brokers, server.Options{

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"net"
@@ -78,10 +79,7 @@ func (n *Node) addSignOn(o *web.Options) {
 // shortcutTo returns a dialer that reaches this broker at its socket, because the advertised address may be a port that is
 // mapped outside a container.
 func (n *Node) shortcutTo(advertised config.Listener) peer.DialFunc {
-	own := advertised.Address()
-	if bound := n.sockets.Addr(advertised.Name); bound != nil {
-		own = bound.String() // Go dials an unspecified address on the local system
-	}
+	own := cmp.Or(n.sockets.Address(advertised.Name), advertised.Address()) // Go dials an unspecified address on the local system
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, consoleDialTimeout)
 		defer cancel()

@@ -165,10 +165,8 @@ var portFaults = []struct {
 }{
 	{"ports/close-after-handover", "internal/node/ports.go", mutate.ConditionFalse, "rolling-restart", "kafkajs", apps.Crash},
 	{"ports/close-with-last-answer", "internal/server/conn.go", mutate.ConditionFalse, "full-restart", "kafkajs", apps.Silence},
-	{"ports/accept-while-starting", "internal/node/ports.go", returnAtOnce, "waiting-start", "platformatic-2", apps.Pause},
+	{"ports/accept-while-starting", "internal/server/sockets/sockets.go", mutate.ConditionFalse, "waiting-start", "platformatic-2", apps.Pause},
 }
-
-var returnAtOnce = mutate.Mutation{Target: mutate.Statement, Format: "if %[2]s { return nil }; %[1]s"}
 
 func TestDeliberateFaultsOfPortsAreFound(t *testing.T) {
 	events, binary := matchingEvents(t), buildWithPortFaults(t)

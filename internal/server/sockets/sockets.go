@@ -19,9 +19,13 @@ import (
 type Socket struct {
 	net.Listener
 	Config config.Listener
+}
 
-	// address is what was given to the ListenFunc.
-	address string
+// reservation is a socket of the broker that does not listen yet.
+type reservation struct {
+	listener config.Listener
+	address  string
+	release  func()
 }
 
 // Set holds the sockets that no server has taken over. Only Advertised and Registered are safe for concurrent use.
@@ -31,15 +35,15 @@ type Set struct {
 
 	node       *config.Node
 	listen     ListenFunc
+	reserve    ReserveFunc
 	advertised []config.Listener
-	// suspended has the sockets that SuspendBrokers has closed.
-	suspended []Socket
+	reserved   []reservation
 }
 
-// Open opens all listeners. A host name is bound on all its addresses that this machine has, so localhost works with
-// IPv4 and IPv6. The Set must be closed after an error too.
-func (s *Set) Open(node *config.Node, listen ListenFunc) error {
-	s.node, s.listen, s.advertised = node, listen, slices.Clone(node.Advertised)
+// Open binds all listeners, but those of the broker refuse connections until ListenForClients. A host name is bound on all its addresses
+// that this machine has, so localhost works with IPv4 and IPv6. The Set must be closed after an error too.
+func (s *Set) Open(node *config.Node, listen ListenFunc, reserve ReserveFunc) error {
+	s.node, s.listen, s.reserve, s.advertised = node, listen, reserve, slices.Clone(node.Advertised)
 	for _, l := range node.Listeners {
 		if slices.Contains(node.ControllerListeners, l.Name) && l.Port == 0 && node.Standalone {
 			continue // no other node needs this listener or could learn its port
@@ -49,39 +53,26 @@ func (s *Set) Open(node *config.Node, listen ListenFunc) error {
 		}
 	}
 	for i, l := range s.advertised {
-		if tcp, ok := s.Addr(l.Name).(*net.TCPAddr); ok && l.Port == 0 {
-			s.advertised[i].Port = int32(tcp.Port)
+		if _, bound, err := net.SplitHostPort(s.Address(l.Name)); err == nil && l.Port == 0 {
+			port, _ := strconv.Atoi(bound) // It is a number.
+			s.advertised[i].Port = int32(port)
 		}
 	}
 	return nil
 }
 
-// SuspendBrokers closes the broker's sockets until ResumeBrokers, so that they refuse connections. A socket whose port the system has
-// chosen stays open, as in Kafka. It might not get that port again, and no client knows the port before the broker has registered.
-func (s *Set) SuspendBrokers() (err error) {
-	var open []Socket
-	for _, socket := range s.Brokers {
-		if socket.Config.Port == 0 {
-			open = append(open, socket)
-			continue
-		}
-		err = errors.Join(err, socket.Close())
-		s.suspended = append(s.suspended, socket)
-	}
-	s.Brokers = open
-	return err
-}
-
-// ResumeBrokers opens the sockets that SuspendBrokers has closed. It looks no name up again, so it does not depend on a name server.
-func (s *Set) ResumeBrokers() (err error) {
-	for _, socket := range s.suspended {
-		socket.Listener, err = s.listen("tcp", socket.address)
+// ListenForClients opens the sockets that Open has only reserved. It looks no name up again, so it does not depend on a name server.
+func (s *Set) ListenForClients() error {
+	for len(s.reserved) > 0 {
+		r := s.reserved[0]
+		s.reserved = s.reserved[1:]
+		r.release()
+		socket, err := s.listen("tcp", r.address)
 		if err != nil {
-			return listenError(socket.Config, socket.address, err)
+			return listenError(r.listener, r.address, err)
 		}
-		s.Brokers = append(s.Brokers, socket)
+		s.Brokers = append(s.Brokers, Socket{socket, r.listener})
 	}
-	s.suspended = nil
 	return nil
 }
 
@@ -107,7 +98,7 @@ func (s *Set) open(l config.Listener) error {
 	var last error
 	for _, addr := range addrs {
 		address := joinHostPort(addr, port)
-		socket, err := s.listen("tcp", address)
+		bound, err := s.bind(l, address)
 		if errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, syscall.EAFNOSUPPORT) {
 			last = err // a name may stand for an address that this machine does not have, as ::1 without IPv6
 			continue
@@ -115,13 +106,8 @@ func (s *Set) open(l config.Listener) error {
 		if err != nil {
 			return listenError(l, address, err)
 		}
-		if tcp, ok := socket.Addr().(*net.TCPAddr); ok && port == 0 {
+		if tcp, ok := bound.(*net.TCPAddr); ok && port == 0 {
 			port = int32(tcp.Port)
-		}
-		if slices.Contains(s.node.ControllerListeners, l.Name) {
-			s.Controllers = append(s.Controllers, Socket{socket, l, address})
-		} else {
-			s.Brokers = append(s.Brokers, Socket{socket, l, address})
 		}
 		opened++
 	}
@@ -131,18 +117,45 @@ func (s *Set) open(l config.Listener) error {
 	return nil
 }
 
+// bind reserves an address of a listener, or listens there and returns the socket's address. A socket whose port the system chooses
+// listens at once, as in Kafka. No client knows that port before the broker has registered.
+func (s *Set) bind(l config.Listener, address string) (net.Addr, error) {
+	role := &s.Brokers
+	if slices.Contains(s.node.ControllerListeners, l.Name) {
+		role = &s.Controllers
+	}
+	if role == &s.Brokers && l.Port != 0 { // mutant: ports/accept-while-starting
+		release, err := s.reserve(address)
+		if err == nil {
+			s.reserved = append(s.reserved, reservation{l, address, release})
+		}
+		return nil, err
+	}
+	socket, err := s.listen("tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	*role = append(*role, Socket{socket, l})
+	return socket.Addr(), nil
+}
+
 func joinHostPort(host string, port int32) string {
 	return net.JoinHostPort(host, strconv.Itoa(int(port)))
 }
 
-// Addr returns where a listener of the broker is bound, or nil.
-func (s *Set) Addr(listener string) net.Addr {
+// Address returns where a listener of the broker is bound, or an empty string.
+func (s *Set) Address(listener string) string {
 	for _, socket := range s.Brokers {
 		if socket.Config.Name == listener {
-			return socket.Addr()
+			return socket.Addr().String()
 		}
 	}
-	return nil
+	for _, r := range s.reserved {
+		if r.listener.Name == listener {
+			return r.address
+		}
+	}
+	return ""
 }
 
 // Close closes the sockets that are still here.
@@ -150,6 +163,10 @@ func (s *Set) Close() (err error) {
 	for _, socket := range slices.Concat(s.Brokers, s.Controllers) {
 		err = errors.Join(err, socket.Close())
 	}
+	for _, r := range s.reserved {
+		r.release()
+	}
+	s.reserved = nil
 	return err
 }
 

@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"syscall"
 
+	"github.com/KimMachineGun/automemlimit/memlimit"
 	"github.com/spf13/cobra"
 	"go.uber.org/zap"
 
@@ -35,7 +36,7 @@ var version string
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	limitMemory(zap.NewNop()) // Commands such as apply run in containers too.
+	limitMemory(memlimit.FromCgroup, zap.NewNop()) // Commands such as apply run in containers too.
 	code := runProgram(ctx, os.Args, os.Stdin, os.Stdout, os.Stderr)
 	stop()
 	os.Exit(code)
@@ -92,7 +93,7 @@ func runNode(ctx context.Context, o config.Options, out, errOut io.Writer) error
 	for _, warning := range logdir.OwnerWarnings(append([]string{cfg.Node.MetadataLogDir}, cfg.Node.LogDirs...)) {
 		log.Warn(warning)
 	}
-	limitMemory(log)
+	go limitMemory(memlimit.FromCgroup, log).follow(ctx)
 	tuneCollector(ctx)
 	if !cfg.HTTP.Profiles {
 		runtime.MemProfileRate = 0 // nobody can read the samples, and their table takes over a megabyte

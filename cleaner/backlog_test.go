@@ -49,7 +49,7 @@ func TestMissingHorizonIsFoundAlthoughOneListIsFull(t *testing.T) {
 		rising.tombstone(i, 1, 100+i)
 	}
 	rising.tombstone(maxRuns, 1, missingHorizon)
-	require.Len(t, rising.Runs(), maxRuns)
+	require.Less(t, len(rising.Runs()), maxRuns, "the full list was thinned")
 	for _, h := range []Retained{marker, falling, rising} {
 		require.True(t, h.LacksHorizons())
 	}

@@ -70,8 +70,8 @@ func hasTransactions(log *partition.Partition, c clients.Client) bool {
 }
 
 // noteWrite tells the tracker how far a client has written, because the owner of a changelog resumes there.
-func (b *Broker) noteWrite(r *replica, c clients.Client, end int64) {
-	cfg := r.log().Config()
+func (r *replica) noteWrite(c clients.Client, end int64) {
+	b, cfg := r.b, r.log().Config()
 	if !cfg.CleanupCompact || c.Host == "" || b.o.Clients == nil || model.IsInternalTopic(r.tp.Topic) {
 		return
 	}

@@ -96,7 +96,7 @@ func TestKafkaFollowerJoinsTheISRAndGetsNoPrivateRequest(t *testing.T) {
 		}
 		require.ErrorIs(t, untaggedFetch(), kerr.NotLeaderForPartition)
 		c.kafka.Store(2)
-		c.createTopic("t", []int32{1, 2}, append([]string{"max.compaction.lag.ms", "60000"}, forgetful...)...)
+		c.createTopic("t", []int32{1, 2}, slices.Concat(forgetful, []string{"max.compaction.lag.ms", "60000"})...)
 		require.NoError(t, untaggedFetch())
 		c.awaitISR("plain", 2)
 

@@ -96,7 +96,7 @@ func (b *Broker) producePartition(ctx context.Context, op *produceOp, i int, req
 		return nil
 	}
 	r.wrote(len(records))
-	b.noteWrite(r, req.Client, ap.end())
+	r.noteWrite(req.Client, ap.end())
 	b.stats.countAppend(r.topic, ap.end()-ap.FirstOffset, len(p.Records))
 	res.BaseOffset, res.LogAppendTime, res.LogStartOffset = ap.FirstOffset, ap.LogAppendTime, ap.LogStartOffset
 	switch {

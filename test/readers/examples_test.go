@@ -111,7 +111,9 @@ func TestTheManualsExamplesKeepATableRight(t *testing.T) {
 	c.requireCaches(examples, want)
 	c.Run("topic delete before")
 	c.page = manual.OpenPart(t, "start/tables.md")
-	require.Regexp(t, "warning: .*compact", c.follow(undo, printedTime, deployed), "it is now too late to undo the deploy")
+	printed, err := c.shell(strings.ReplaceAll(c.page.Commands(undo)[0], printedTime, deployed) + "; echo exit code $?")
+	require.NoError(t, err)
+	require.Regexp(t, "(?s)compaction has passed --until.*exit code 4", printed, "it is now too late to undo the deploy")
 
 	c.Run("topic delete before")
 	c.undoWithoutRecords(t)

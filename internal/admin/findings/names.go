@@ -34,7 +34,7 @@ var namesByCode = []struct {
 		flush-interval-costly group-coordinator-full log-creation-stalled metadata-log-unwritable name-not-resolved node-certificate-expired
 		node-log-lines-lost node-log-unwritable node-stopping producer-limit-reached protection-not-applied revocation-check-incomplete
 		tls-unused tombstone-reports-dropped transaction-coordinator-full upgrade-not-finalized voter-diverged voters-misconfigured
-		group-acls-ignored group-logins-refused unverified-email
+		group-acls-ignored group-logins-refused tier-backup-lacks-passwords unverified-email
 		deny-principal-not-a-pattern fallback-name-escapes-deny groups-claim-missing groups-claim-not-a-list`},
 	// These name only the topics that kbroker creates itself.
 	{0, `coordinator-loading internal-topic-needs-brokers schema-compatibility-unset schema-memory-low schemas-not-tiered

@@ -58,6 +58,12 @@ var tier = []entry{
 		Page:    "operate/backup.md#back-up-to-the-bucket",
 	},
 	{
+		Code:    "tier-backup-lacks-passwords",
+		Meaning: "The cluster has SCRAM users, but no secret with which to save their credentials in the bucket. After a restore, each needs a new password.",
+		Remedy:  "Give all brokers the same `remote.log.backup.secret`, and keep a copy outside the cluster.",
+		Page:    "operate/backup.md#back-up-to-the-bucket",
+	},
+	{
 		Code:    "tier-cache-unusable",
 		Meaning: "A broker cannot use its cache directory, and caches in memory instead.",
 		Remedy:  "Repair that directory, or choose another with `remote.log.cache.dir`.",

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
@@ -19,6 +20,8 @@ type clusterPlan struct {
 	// settings come last in every server.properties, so they win.
 	settings [][2]string
 	secure   bool
+	// backupSecret encrypts the users' credentials in the bucket, if a secured cluster has or gets tiered storage.
+	backupSecret string
 }
 
 // plannedNode is one node of a clusterPlan.
@@ -74,7 +77,7 @@ func (p *clusterPlan) properties(n *plannedNode) [][2]string {
 	listeners := [][2]string{{"listeners", "PLAINTEXT://" + hostPort(n.bind, n.clientPort) + ",CONTROLLER://" +
 		hostPort(n.bind, n.controllerPort)}}
 	if p.secure {
-		listeners = n.securedProperties()
+		listeners = append(n.securedProperties(), [2]string{config.BackupSecretKey, p.backupSecret})
 	}
 	if n.httpPort != 0 {
 		listeners = append(listeners, [2]string{"http.listener", hostPort(n.bind, n.httpPort)})

@@ -16,7 +16,7 @@ import (
 )
 
 // In a secured cluster, clients log in with SCRAM over TLS. Nodes show each other certificates, so no server.properties holds
-// a password.
+// a password to log in with.
 const (
 	adminFile        = "admin.properties"
 	authorityFile    = "ca.pem"
@@ -47,13 +47,14 @@ func (n *plannedNode) securedProperties() [][2]string {
 	}
 }
 
-// writeSecrets creates a certificate authority, a key for each node, and the super user with a random password.
+// writeSecrets creates a certificate authority, a key for each node, the super user with a random password, and the backup's secret.
 func (p *clusterPlan) writeSecrets() error {
 	ca, err := pki.NewAuthority("kbroker cluster CA")
 	if err != nil {
 		return err
 	}
 	password := rand.Text()
+	p.backupSecret = rand.Text() + rand.Text()
 	admin, err := scram.ParseUser(fmt.Sprintf("SCRAM-SHA-512=[name=%s,password=%s]", adminUser, password))
 	if err != nil {
 		return err

@@ -44,31 +44,51 @@ func (r *transfer) compactedPast(ctx context.Context, spec *readSpec, read offse
 		}
 		byTopic[tp.Topic][tp] = covered
 	}
-	suspects, isPassed := offsetRanges{}, map[model.TopicPartition]bool{}
+	suspects, suspicions := offsetRanges{}, map[model.TopicPartition]suspicion{}
 	for topic, ranges := range byTopic {
-		r.keepSuspects(ctx, admin.New(cl), topic, ranges, isPassed)
+		r.keepSuspects(ctx, admin.New(cl), topic, spec.until.kind == boundTime, ranges, suspicions)
 		maps.Copy(suspects, ranges)
 	}
 	withGaps, err := r.findGaps(ctx, suspects)
 	if err != nil {
 		return fmt.Errorf("compaction may have passed --until, %s; the check has failed: %w", consequence, err)
 	}
-	if len(withGaps) == 0 {
-		return nil
-	}
-	verb, names := "may have", make([]string, len(withGaps))
-	for i, tp := range withGaps {
-		names[i] = tp.String()
-		if isPassed[tp] {
+	verb := "may have"
+	var names, lagging []string
+	for _, tp := range withGaps {
+		if suspicions[tp] == unlessLagHeld {
+			lagging = append(lagging, tp.String())
+			continue
+		}
+		names = append(names, tp.String())
+		if suspicions[tp] == passed {
 			verb = "has"
 		}
+	}
+	if len(lagging) > 0 {
+		r.Warnf("warning: keys can be missing from %s unless min.compaction.lag.ms was as long as now ever since --until; "+
+			"only kbroker's brokers can confirm that, and only to a user with DESCRIBE on the cluster", admin.AbridgePartitions(lagging))
+	}
+	if len(names) == 0 {
+		return nil
 	}
 	return fmt.Errorf("compaction %s passed --until in %s, %s", verb, admin.AbridgePartitions(names), consequence)
 }
 
-// keepSuspects shrinks the ranges of a topic to the parts in which a gap can mean a missing key. It notes in isPassed where a replica
-// reports that it has compacted beyond the range.
-func (r *transfer) keepSuspects(ctx context.Context, a *admin.Client, topic string, ranges offsetRanges, isPassed map[model.TopicPartition]bool) {
+// suspicion says what a gap in a range means. Without one, compaction may have passed the range.
+type suspicion int
+
+const (
+	// passed means that a replica reports that it has compacted beyond the range.
+	passed suspicion = iota + 1
+	// unlessLagHeld means that no replica has reported, and the present lag covers the end of the range. It may have been raised too late.
+	unlessLagHeld
+)
+
+// keepSuspects shrinks the ranges of a topic to the parts in which a gap can mean a missing key, and notes what it knows about them.
+func (r *transfer) keepSuspects(
+	ctx context.Context, a *admin.Client, topic string, byTime bool, ranges offsetRanges, suspicions map[model.TopicPartition]suspicion,
+) {
 	ctx, cancel := context.WithTimeout(ctx, min(r.Timeout, lookupPatience))
 	defer cancel()
 	if facts := readTableFacts(ctx, a, topic); !facts.compacted && facts.policyErr == nil && facts.partitions() > 0 {
@@ -91,14 +111,20 @@ func (r *transfer) keepSuspects(ctx context.Context, a *admin.Client, topic stri
 		}
 	}
 	for tp, covered := range ranges {
-		firstYoung, below := admin.OffsetOf(young, topic, tp.Partition), compactedBelow[tp.Partition]
+		firstYoung := admin.OffsetOf(young, topic, tp.Partition)
+		below, isReported := compactedBelow[tp.Partition]
+		isYoung := firstYoung >= 0 && firstYoung <= covered.to
 		switch {
 		case covered.to == admin.OffsetOf(ends, topic, tp.Partition):
 			delete(ranges, tp)
 		case below > covered.to:
-			isPassed[tp] = true
-		case firstYoung >= 0 && firstYoung <= covered.to, below == covered.to:
+			suspicions[tp] = passed
+		case below == covered.to && byTime: // A time resolves to the next record that is left, which may lie behind removed tombstones.
+			ranges[tp] = offsetRange{covered.to - 1, covered.to}
+		case below == covered.to, isYoung && isReported:
 			delete(ranges, tp)
+		case isYoung:
+			suspicions[tp] = unlessLagHeld
 		default:
 			ranges[tp] = offsetRange{max(covered.from, below), covered.to}
 		}

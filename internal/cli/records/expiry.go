@@ -50,8 +50,8 @@ func (g *expiryGuard) check(rec *kgo.Record) error {
 	if age.Milliseconds() <= g.maxAge || configs[timestampTypeKey] == logAppendTime {
 		return nil
 	}
-	return fmt.Errorf("a record from %s would be deleted at once, because topic %s has %s; keep such records with "+
-		"'kbroker topic alter %[2]s -c retention.ms=-1', or give --allow-expiry",
+	return fmt.Errorf("a record from %s may be deleted at once, because topic %s has %s; keep such records with "+
+		"'kbroker topic alter %[2]s -c retention.ms=-1', or give --allow-expiry, and send only what has not been written",
 		rec.Timestamp.UTC().Format(time.RFC3339), g.w.topic, discard.Describe(discard.RetentionTimeKey, configs))
 }
 

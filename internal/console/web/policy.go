@@ -94,7 +94,7 @@ func (p *Policy) SignOnObstacle() string {
 func (p *Policy) String() string {
 	switch {
 	case p.Off != "":
-		return "health checks and metrics only"
+		return "without the web console"
 	case p.hasLogin():
 		return fmt.Sprintf("%s access for the users of listener %s", levelNames[p.level], p.Listener.Name)
 	}

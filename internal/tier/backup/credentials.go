@@ -25,8 +25,21 @@ type Credentials struct {
 	sealed []byte
 }
 
-// addCredentials saves the users of an image. Below level 9 the cluster can go back to a release that restores only those among the
+// encryptsCredentials is false below level 9. The cluster can then go back to a release that restores only the credentials among the
 // records, and would leave the others out without a word.
+func encryptsCredentials(img *metadata.Image) bool {
+	return img.Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelRemovalRequests
+}
+
+// lacksCredentials reports whether a backup that is written with a secret leaves some out.
+func lacksCredentials(img *metadata.Image, secret string) bool {
+	for range img.SCRAMUsers() {
+		return secret == "" && encryptsCredentials(img)
+	}
+	return false
+}
+
+// addCredentials saves the users of an image.
 func (m *Metadata) addCredentials(img *metadata.Image, secret string) error {
 	var users []string
 	var records []metadata.Record
@@ -36,12 +49,13 @@ func (m *Metadata) addCredentials(img *metadata.Image, secret string) error {
 			records = append(records, &metadata.SCRAMCredentialRecord{User: u})
 		}
 	}
-	if img.Feature(metadata.FeatureKbrokerVersion) < metadata.LevelRemovalRequests {
+	if !encryptsCredentials(img) {
 		m.Records = append(m.Records, records...)
 		return nil
 	}
 	c := &m.Credentials
-	if c.Users = users; secret == "" || len(records) == 0 {
+	c.Users = users
+	if secret == "" || len(records) == 0 {
 		return nil
 	}
 	aead, err := cipherOf(secret)

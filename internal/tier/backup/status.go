@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
@@ -50,7 +51,14 @@ func (w *Writer) currentStatus() status {
 
 // Problems is a source for the node's list of problems.
 func (w *Writer) Problems() (problems []model.Problem) {
-	if img := w.o.Image(); w.interval() > 0 && w.savesMetadata(img) && lacksSchemas(img) {
+	img := w.o.Image()
+	saves := w.interval() > 0 && w.savesMetadata(img)
+	if saves && lacksCredentials(img, w.o.Config().BackupSecret()) {
+		problems = append(problems, model.Problem{Code: "tier-backup-lacks-passwords", Check: "config", Warning: true, Message: "a restore from " +
+			"tiered storage would bring back no user's password, because the bucket only gets them encrypted; give all brokers the same " +
+			config.BackupSecretKey + ", such as the output of 'openssl rand -hex 16', and keep a copy outside the cluster"})
+	}
+	if saves && lacksSchemas(img) {
 		problems = append(problems, model.Problem{Code: "schemas-not-tiered", Check: "partitions", Warning: true, Message: "a restore from tiered storage would bring " +
 			"back no schemas, because their topic is not tiered; run kbroker topic alter " + model.SchemasTopic +
 			" --config remote.storage.enable=true --config remote.upload.interval.ms=10000"})

@@ -213,9 +213,23 @@ func TestTablesPastIsJudgedByItsOffsetsAndItsLag(t *testing.T) {
 
 		s.run(4, "copy hit a --until -1m", "compaction may have passed --until in hit-0")
 		s.runQuietly("copy unharmed b --until -1m")
-		s.runQuietly("copy lagging c --until -1m")
+		s.run(0, "copy lagging c --until -1m", "keys can be missing from lagging-0 unless min.compaction.lag.ms was as long as now")
 		s.requireValues("c", map[string]int{"good": tableKeys})
 	}, harness.WithAuthorizer, harness.OpenWithoutACLs, "log.cleaner.min.cleanable.ratio=1")
+}
+
+func TestCopyNoticesDeletesWhoseTombstonesAreGone(t *testing.T) {
+	withTables(t, func(s tableSite) {
+		s.run(0, "topic create t -p 1 -c delete.retention.ms=1s"+asTable)
+		s.AppendRecords("t", "a=1", "b=1")
+		time.Sleep(10 * time.Minute)
+		s.AppendRecords("t", "a")
+		s.run(0, "compaction run t --wait")
+		s.AppendRecords("t", "c=1")
+		time.Sleep(time.Minute)
+		require.Equal(s, []string{"1 b=1", "3 c=1"}, s.CommittedRecords("t"))
+		s.run(4, "copy t u --until -5m", "passed --until in t-0")
+	}, "log.cleaner.min.cleanable.ratio=1")
 }
 
 func TestTableIsSavedWithItsCommittedRecordsOnly(t *testing.T) {
@@ -257,7 +271,7 @@ func TestRecordsThatRetentionHasPassedAreNotLoaded(t *testing.T) {
 		s.write("saved", placement.Java, 10, "v", month)
 		file := " -f json <<< " + s.run(0, "consume saved --until end --json")
 		for _, topic := range []string{"stream", "automatic"} {
-			refusal := s.run(1, "produce "+topic+file, "line 1", "would be deleted at once", "retention.ms=604800000 (7 days)", "--allow-expiry")
+			refusal := s.run(1, "produce "+topic+file, "line 1", "may be deleted at once", "retention.ms=604800000 (7 days)", "--allow-expiry")
 			require.NotContains(s, refusal, "wrote")
 			s.runQuietly("produce " + topic + " --allow-expiry" + file)
 			s.Follow(refusal, "topic alter [^']+")
@@ -301,7 +315,7 @@ func TestStreamIsCopiedOnlyAsFarBackAsItsTargetKeepsIt(t *testing.T) {
 		s.write("stream", placement.Java, 5, "new", 0)
 		s.run(0, "copy stream same", "wrote 10 records")
 		s.run(0, "copy stream created", "wrote 10 records")
-		s.run(1, "copy stream short", "would be deleted at once", "retention.ms=86400000")
+		s.run(1, "copy stream short", "may be deleted at once", "retention.ms=86400000")
 		s.run(0, "copy stream short --offset -1h", "wrote 5 records")
 	}, "log.retention.check.interval.ms=3600000")
 }

@@ -125,7 +125,7 @@ func (e *erasureRun) erase(ctx context.Context) error {
 		{"topic delete-records whole.app-text-hours-changelog --before-offset 1 --execute", ""},
 		{erase + ` --topics whole\..* 999999999999999`, "Nothing was found."},
 		{erase + ` --topics whole\..* 1004`, "Erased 16 keys in 10 topics."},
-		{erase + ` --topics field\..* --field id=1004`, "Erased 11 keys in 4 topics."},
+		{erase + ` --topics field\..* --field id=1004 --ignore types`, "Erased 11 keys in 4 topics."},
 	} {
 		if err := e.expect(e.command(ctx, step[0]), step[1]); err != nil {
 			return err

@@ -24,7 +24,7 @@ var TieredOfStory = []string{"events", "state"}
 // StorySettings are the node settings of a Story.
 var StorySettings = []string{WithRegistry, WithAuthorizer, "super.users=User:ANONYMOUS", "log.cleaner.backoff.ms=1000", "min.insync.replicas=2",
 	"remote.log.backup.interval.ms=1000", "transaction.state.log.num.partitions=1", "offsets.topic.num.partitions=1",
-	"schema.registry.auth.listener.name=PLAINTEXT"}
+	"schema.registry.auth.listener.name=PLAINTEXT", "remote.log.backup.secret=0123456789abcdef0123456789abcdef"}
 
 // Story is a cluster with all features on, and the numbers of the rounds of writes that its topics must hold.
 type Story struct {

@@ -132,7 +132,8 @@ func (l *Leader) begin(f *Facts, coordinators int, isNewest func() bool) (free i
 	if !isNewest() { // The config may have changed before the inquiry began, which would then miss that event.
 		l.hold.Outdate()
 	}
-	if l.onlyNamed = d.onlyNamed; d.onlyNamed {
+	l.onlyNamed = d.onlyNamed
+	if d.onlyNamed {
 		return d.free, q, f.config.HeldGroups
 	}
 	return d.free, q, allGroups

@@ -70,9 +70,10 @@ func TestLeaksEndInARefusal(t *testing.T) {
 			t.Run(fmt.Sprint(mib, " MiB/", story.name), func(t *testing.T) { surviveLeaks(t, mib, story.steps) })
 		}
 		for name, steps := range map[string][][]leak{
-			"groups first":    {{leakGroups}, {leakLongIDs}, {leakProducers(6)}, {leakFetchSessions}},
-			"producers first": {{leakProducers(6)}, {leakGroups}, {leakLongIDs}, {leakFetchSessions}},
-			"ids first":       {{leakLongIDs}, {leakGroups}, {leakProducers(6)}, {leakFetchSessions}},
+			"groups first":      {{leakGroups}, {leakLongIDs}, {leakProducers(6)}, {leakFetchSessions}},
+			"producers first":   {{leakProducers(6)}, {leakGroups}, {leakLongIDs}, {leakFetchSessions}},
+			"ids first":         {{leakLongIDs}, {leakGroups}, {leakProducers(6)}, {leakFetchSessions}},
+			"ids and producers": {{leakLongIDs}, {leakProducers(6)}, {leakGroups}, {leakFetchSessions}},
 		} {
 			t.Run(fmt.Sprint(mib, " MiB/rolling restart, ", name), func(t *testing.T) { surviveRollingRestart(t, mib, steps) })
 		}

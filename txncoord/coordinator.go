@@ -21,8 +21,8 @@ type ProducerIDs interface {
 	NextProducerID(ctx context.Context) (int64, error)
 }
 
-// Options configures a Coordinator. All fields but Led, PreferredLeader, Budget, NodeID, AdmitID, Scheduler, ClockTrusted, Fenced and
-// Durability are required.
+// Options configures a Coordinator. All fields but Led, PreferredLeader, Budget, NodeID, Standalone, AdmitID, Scheduler, ClockTrusted,
+// Fenced and Durability are required.
 type Options struct {
 	Log    coordinator.Log
 	Config config.Transactions
@@ -35,6 +35,8 @@ type Options struct {
 	// Budget is the memory that transactional ids share with other state. Only the partitions whose preferred leader is NodeID count.
 	Budget *statebudget.Budget
 	NodeID int32
+	// Standalone is set on a node that needs no other, and so stands in for none.
+	Standalone bool
 	// AdmitID returns the reason to refuse a new transactional id although the coordinator has room, or nil. It must not block.
 	AdmitID func() error
 	// Version returns the finalized level of the feature transaction.version.
@@ -55,7 +57,12 @@ type Options struct {
 
 // bytesPerEstimated is what transactional ids take of the Budget for each byte of their estimate. When one of three brokers stops, the
 // others must load half of its ids each, whatever their limits are.
-const bytesPerEstimated = 1.5
+func (o *Options) bytesPerEstimated() float64 {
+	if o.Standalone || o.Config.ReplicationFactor == 1 {
+		return 1
+	}
+	return 1.5
+}
 
 // completionWait is how long a request waits for the previous transaction to complete before it gets CONCURRENT_TRANSACTIONS.
 // Completion usually takes a few milliseconds, while clients back off for 20 to 100.
@@ -87,12 +94,12 @@ func New(o Options) (*Coordinator, error) {
 	c := &Coordinator{o: o, loops: loop.Group{Scheduler: o.Scheduler}, limitedLog: logging.Limit(o.Logger, time.Minute, 3)}
 	c.maxBytes = o.Config.MaxStateBytes()
 	c.memory.PreferredLeader = o.PreferredLeader
-	c.share = o.Budget.Share(o.Config.StateBytes, bytesPerEstimated, func() int64 { return c.memory.Of(o.NodeID) })
+	c.share = o.Budget.Share(o.Config.StateBytes, o.bytesPerEstimated(), func() int64 { return c.memory.Of(o.NodeID) })
 	c.sender = newMarkerSender(&o, c.complete)
 	c.inheritedChecks = c.newInheritedChecks()
 	rt, err := coordinator.New(coordinator.Options[*Shard]{
 		Topic: model.TransactionStateTopic, Log: o.Log, NewShard: c.newShard, Logger: o.Logger, LoadBytes: int(o.Config.LoadBuffer),
-		Scheduler: o.Scheduler, Led: o.Led, Workers: int(o.Config.Workers),
+		Scheduler: o.Scheduler, Led: o.Led, Workers: int(o.Config.Workers), Loaded: c.share.Loaded,
 	})
 	c.rt = rt
 	return c, err

@@ -97,21 +97,17 @@ func (l *producerLimit) full() bool {
 	return used >= limit+reserveAbove(limit)
 }
 
-// recountLoop corrects the count, more often while new producers come or are refused. The refusal advises a lower
-// producer.id.expiration.ms, so that does not wait for the next regular check.
+// recountLoop corrects the count, more often while new producers come or are refused. A refusal must not outlast its cause, so a broker at
+// its limit does not wait for the next regular check of producer.id.expiration.ms.
 func (b *Broker) recountLoop(ctx context.Context) {
 	logger := logging.Limit(b.log, time.Minute, 1)
-	expirationWithRoom := b.Config().Log.ProducerIDExpiration
 	for b.loops.Sleep(ctx, recountInterval, b.producers.arrived) && b.loops.Sleep(ctx, recountDelay, nil) {
-		expiration := b.Config().Log.ProducerIDExpiration
-		if expiration < expirationWithRoom && b.producers.reached() {
+		if b.producers.reached() {
 			b.store.ExpireProducers()
 		}
 		b.producers.recount(b.replicas, logger)
 		if b.producers.reached() {
 			b.producers.arrived.Wake()
-		} else {
-			expirationWithRoom = expiration
 		}
 		b.loops.Sleep(ctx, recountPause, nil)
 	}

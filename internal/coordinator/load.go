@@ -105,6 +105,9 @@ func (p *part) finishLoad(ctx context.Context, now time.Time) {
 		p.watchCommit(p.written)
 	}
 	p.apply(ctx, now, p.shard.Loaded(now), nil)
+	if p.rt.opts.Loaded != nil {
+		p.rt.opts.Loaded()
+	}
 }
 
 func (p *part) loadFailed(now time.Time, err error) {

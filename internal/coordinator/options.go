@@ -37,7 +37,9 @@ type Options[S Shard] struct {
 	NewShard func(partition int32, timers *Timers) S
 	// Led returns the partitions that this broker leads according to the newest metadata, in order. Clients can know of an
 	// election before Elected is called. It may be nil, and it may be called concurrently.
-	Led    func() []int32
+	Led func() []int32
+	// Loaded is called when a partition has been loaded. It may be nil, and it may be called concurrently.
+	Loaded func()
 	Logger *zap.Logger
 	// Workers is how many partitions are worked on at the same time. Default 4.
 	Workers int

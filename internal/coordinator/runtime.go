@@ -40,7 +40,7 @@ type engine struct {
 // New returns a runtime without partitions. Operations wait until Run is called.
 func New[S Shard](o Options[S]) (*Runtime[S], error) {
 	untyped := Options[Shard]{
-		Topic: o.Topic, Log: o.Log, Led: o.Led, Logger: o.Logger, Workers: o.Workers,
+		Topic: o.Topic, Log: o.Log, Led: o.Led, Loaded: o.Loaded, Logger: o.Logger, Workers: o.Workers,
 		CommitTimeout: o.CommitTimeout, LoadBytes: o.LoadBytes, Codec: o.Codec, Scheduler: o.Scheduler,
 	}
 	if o.NewShard != nil {

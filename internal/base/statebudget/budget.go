@@ -27,7 +27,7 @@ type Share struct {
 	previous  *Share
 	unitBytes float64
 	units     func() int64
-	// limit is the last result in bytes. Any value keeps the sum within the budget, so callers may overwrite each other's.
+	// limit is the last result in bytes. Any value keeps the sum within the budget.
 	limit atomic.Int64
 }
 
@@ -49,14 +49,21 @@ func (s *Share) Limit(own int64) int64 {
 	if s == nil {
 		return own
 	}
-	free := s.budget.bytes
+	last, free := s.limit.Load(), s.budget.bytes
 	for kind := s.budget.last.Load(); kind != nil; kind = kind.previous {
 		free -= kind.bytes()
 	}
 	used := s.bytes()
-	limit := max((used+free)/8*7, min(s.limit.Load(), used+max(free, 0)/4))
-	s.limit.Store(limit)
+	limit := max((used+free)/8*7, min(last, used+max(free, 0)/4))
+	s.limit.CompareAndSwap(last, limit)
 	return min(own, max(1, int64(float64(limit)/s.unitBytes)))
+}
+
+// Loaded must be called when state of the kind has been loaded from a log. That looks like growth, but no client has caused it.
+func (s *Share) Loaded() {
+	if s != nil {
+		s.limit.Store(s.budget.bytes)
+	}
 }
 
 func (s *Share) bytes() int64 { return int64(float64(s.units()) * s.unitBytes) }

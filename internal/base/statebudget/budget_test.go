@@ -71,8 +71,8 @@ func TestLeaksInAnyOrderStayWithinTheBudget(t *testing.T) {
 			k := kinds[random.IntN(len(kinds))]
 			more := random.Int64N(1 + max(0, k.room()))
 			k.used, bytes = k.used+more, bytes+float64(more)*k.unitBytes
-			if random.IntN(20) == 0 { // A restart forgets the limit.
-				k.limit.Store(b.bytes)
+			if random.IntN(20) == 0 {
+				k.Loaded()
 			}
 		}
 		require.InDelta(t, memory*0.7, bytes, memory*0.05)

@@ -134,7 +134,7 @@ func New(o Options) (*Coordinator, error) {
 	rt, err := coordinator.New(coordinator.Options[*shard]{
 		Topic: model.GroupMetadataTopic, Log: o.Log, NewShard: c.newShard, Logger: o.Logger, Scheduler: o.Scheduler,
 		Workers: int(cfg.Groups.Threads), CommitTimeout: cfg.Offsets.CommitTimeout, LoadBytes: int(cfg.Offsets.LoadBuffer),
-		Codec: record.Codec(cfg.Offsets.Codec), Led: o.Led,
+		Codec: record.Codec(cfg.Offsets.Codec), Led: o.Led, Loaded: c.share.Loaded,
 	})
 	if err != nil {
 		return nil, err

@@ -75,7 +75,7 @@ func New(o Options) (p *Plane, err error) {
 	p.Transactions, err = txncoord.New(txncoord.Options{
 		Log: p.Broker.CoordinatorLog(), Config: b.Config.Transactions, ProducerIDs: p.Broker.Registration(),
 		Leaders: router, Markers: router, Fenced: router.fenced, Durability: router, Budget: b.Budget, AdmitID: router.admitID,
-		Logger: log.Named("transactions"), Scheduler: b.Scheduler, ClockTrusted: b.ClockTrusted, NodeID: b.NodeID,
+		Logger: log.Named("transactions"), Scheduler: b.Scheduler, ClockTrusted: b.ClockTrusted, NodeID: b.NodeID, Standalone: b.Config.Node.Standalone,
 		Partitions: func() int32 {
 			return p.partitionCount(model.TransactionStateTopic, config().Transactions.TopicPartitions)
 		},

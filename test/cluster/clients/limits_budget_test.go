@@ -140,3 +140,39 @@ func TestLeakOfProducersLocksOutNoGroup(t *testing.T) {
 		})
 	}
 }
+
+// A broker has no groups until it has loaded them, so they seem to be the kind that grows.
+func TestLeakOfProducersLocksOutNoGroupAfterARestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newTenants(t, harness.ThreeCombined)
+		defer a.close()
+		a.CommitOffset("first", "t", 1)
+		fullest := func() (most, limit int64) {
+			for _, n := range a.Running() {
+				used, _ := n.Node.Parts().Groups.Usage()
+				most = max(most, used)
+			}
+			return most, smallMemory / 4
+		}
+		a.fill(80, fullest, func() error {
+			a.CommitOffset(a.name(4000), "t", 1)
+			return nil
+		})
+		for id := int32(1); id <= 3; id++ {
+			for a.addProducer() == nil {
+				harness.ProblemsOf(a.Leader("t", 0).Node)
+			}
+			require.NoError(t, a.Nodes[id].Stop())
+			inSmallContainer(func() { require.NoError(t, a.Nodes[id].Start()) })
+			a.AwaitInSync()
+			time.Sleep(10 * time.Second)
+			harness.ProblemsOf(a.Nodes[id].Node)
+			a.ExpectCommand(0, "leader elect")
+			time.Sleep(10 * time.Second)
+			require.NotContains(t, harness.ProblemsOf(a.Nodes[id].Node), "group-coordinator-full")
+			for range 6 {
+				a.CommitOffset(a.name(0), "t", 1)
+			}
+		}
+	})
+}

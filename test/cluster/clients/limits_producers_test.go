@@ -44,7 +44,7 @@ func TestProducersThatLeakIntoManyPartitionsAreRefused(t *testing.T) {
 
 func TestCoordinatorsEndALeakOfTransactionalProducers(t *testing.T) {
 	for name, remedy := range map[string]func(t *testing.T, c *harness.Cluster){
-		"the producers expire": func(*testing.T, *harness.Cluster) { time.Sleep(20 * time.Minute) },
+		"the producers expire": func(*testing.T, *harness.Cluster) { time.Sleep(9 * time.Minute) }, // One has passed already.
 		"the expiration is lowered": func(t *testing.T, c *harness.Cluster) {
 			cl := c.Client()
 			defer cl.Close()

@@ -70,9 +70,17 @@ func (r *Request) Plan(ctx context.Context, withProof bool) (*Plan, error) {
 	rc := r.newReceipt(c.cluster, began, findings)
 	for _, f := range findings.Topics {
 		e := r.newTopicErasure(f)
-		if err := r.planTopic(ctx, f, e, mirrors[f.Topic], withProof); r.endsRequest(err) {
+		err := relyOnSource(f, mirrors[f.Topic])
+		if r.endsRequest(err) {
+			return nil, err
+		}
+		if err == nil {
+			err = r.planTopic(ctx, f, e, withProof)
+		}
+		if r.endsRequest(err) {
 			return nil, fmt.Errorf("%w: %w", ErrUnsearched, err)
-		} else if err != nil {
+		}
+		if err != nil {
 			e.Problem = err.Error()
 		}
 		rc.addTopic(e, f)
@@ -115,7 +123,7 @@ func (r *Request) endsRequest(err error) bool {
 		errors.Is(err, kerr.ClusterAuthorizationFailed)
 }
 
-func (r *Request) planTopic(ctx context.Context, f *TopicFindings, e *TopicErasure, mirror string, withProof bool) error {
+func (r *Request) planTopic(ctx context.Context, f *TopicFindings, e *TopicErasure, withProof bool) error {
 	err := f.err
 	if err == nil && withProof {
 		if e.ErasedBefore, err = r.topic(f.Topic).countHidden(ctx); err != nil {
@@ -124,9 +132,6 @@ func (r *Request) planTopic(ctx context.Context, f *TopicFindings, e *TopicErasu
 	}
 	if err == nil && r.Topic == "" && !f.policy.uncompacted {
 		err = r.topic(f.Topic).checkErasable(ctx, withProof)
-	}
-	if err == nil && mirror != "" && !f.policy.uncompacted {
-		err = relyOnSource(f, mirror)
 	}
 	// A user who may not read the configs learns of the policy from the refusal.
 	if f.policy.uncompacted || errors.Is(err, kerr.PolicyViolation) {
@@ -156,11 +161,15 @@ func (r *Request) planTopic(ctx context.Context, f *TopicFindings, e *TopicErasu
 	return nil
 }
 
-// relyOnSource is for a topic that only its mirror writes to. The tombstones have to come from the source, and the rest of the erasure is
-// as in any other topic.
+// relyOnSource takes the name of the mirror that copies the topic, if there is one. The tombstones then have to come from the source,
+// and the rest of the erasure is as in any other topic.
 func relyOnSource(f *TopicFindings, mirror string) error {
+	if mirror == "" || f.policy.uncompacted {
+		return nil
+	}
 	for _, m := range f.Matches {
-		if m.deletedInSource = m.deleted; !m.deleted && !m.KeyStays {
+		m.deletedInSource = m.deleted
+		if !m.deleted && !m.KeyStays {
 			return fmt.Errorf("topic %s is a copy that mirror %s keeps; erase the key in the source, run "+
 				"'kbroker mirror wait %[2]s %[1]s', and then erase it here again", f.Topic, mirror)
 		}

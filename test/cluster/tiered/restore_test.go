@@ -94,7 +94,7 @@ func TestRestoreNamesTheUsersWhoNeedAPassword(t *testing.T) { // backup.BK7
 			lost.ExpectCommand(0, "user set alice --password hush")
 			lost.ExpectCommand(0, "user set admin --password hush")
 			time.Sleep(time.Minute)
-			require.Equal(t, reason == "was written without", strings.Contains(lost.MustRun("health --json"), "tier-backup-lacks-passwords"))
+			require.Equal(t, reason == "was written without", strings.Contains(lost.ExpectCommand(0, "health --json"), "tier-backup-lacks-passwords"))
 			from := lost.LoseAfterBackup()
 
 			c := harness.NewClusterOnBucket(t, lost.Bucket, 1, backupSecret)

@@ -365,6 +365,19 @@ func testDeclarations(t *testing.T, old *release) {
 		}
 		before, now := rows(filepath.Dir(old.binary)), rows("../..")
 		require.NotEmpty(t, before)
-		require.Empty(t, slices.DeleteFunc(before, func(r string) bool { return slices.Contains(now, r) }), file)
+		require.Empty(t, slices.DeleteFunc(before, func(r string) bool { return slices.Contains(now, r) || hasUpgradeStep(t, r) }), file)
 	}
+}
+
+// removedMetric is gone on purpose, because time no longer predicts the removal of a tombstone.
+const removedMetric = "kbroker_consumer_tombstone_deadline_seconds"
+
+// hasUpgradeStep reports whether a line is about removedMetric, which the changelog must then name.
+func hasUpgradeStep(t *testing.T, line string) bool {
+	if !strings.Contains(line, removedMetric) {
+		return false
+	}
+	changelog, err := os.ReadFile("../../CHANGELOG.md")
+	require.NoError(t, err)
+	return strings.Contains(string(changelog), "`"+removedMetric+"`")
 }

@@ -28,7 +28,7 @@ import (
 func withLastRecordLost(t *testing.T, test func(c *harness.Cluster, follower *harness.Node)) {
 	withSegmentAcrossTheTierEnd(t, func(c *harness.Cluster, follower *harness.Node) {
 		c.ExpectCommand(0, "topic create other --partitions 1 --replication-factor 2")
-		c.ExpectCommand(0, "copy t other")
+		c.ExpectCommand(0, "copy t other --allow-expiry")
 		zeroBatch(follower, harness.FirstSegmentOfT, 4)
 		zeroBatch(c.Nodes[2], "/data/t-0/00000000000000000004.log", 4)
 		test(c, follower)

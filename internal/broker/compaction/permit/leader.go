@@ -295,7 +295,11 @@ func (l *Leader) Describe(f *Facts, activeSegmentBase int64) *private.ReleaseSta
 	switch {
 	case l.dueLocked(f).ifGroupsAgree <= f.floor():
 	case l.failures > 0:
+		// Without a deadline the horizon may be a month old, and the restart of a coordinator must not look like a wait of that length.
 		state.HeldSince, state.Obstacle = l.failingSince.UnixMilli(), l.obstacle
+		if l.tombstones.KeepFacts(f.config, f.floor()).HasMaxLag {
+			state.HeldSince = horizonMs
+		}
 	case l.held && l.onlyNamed:
 		state.HeldSince = horizonMs
 	}

@@ -34,7 +34,7 @@ func chartWithLookups(t *testing.T, answers map[string]string, template string) 
 	t.Cleanup(server.Close)
 	// The other templates would need the schemas of a whole API server.
 	chart, kubeconfig := t.TempDir(), t.TempDir()+"/config"
-	for _, file := range []string{"Chart.yaml", "values.yaml", "values.schema.json", "templates/_helpers.tpl", "templates/" + template} {
+	for _, file := range []string{"Chart.yaml", "values.yaml", "values.schema.json", "templates/_helpers.tpl", "templates/_settings.tpl", "templates/" + template} {
 		write(t, chart+"/"+file, read(t, chartDir+"/"+file))
 	}
 	write(t, kubeconfig, fmt.Sprintf("current-context: a\ncontexts: [{name: a, context: {cluster: a}}]\n"+

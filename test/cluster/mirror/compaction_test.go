@@ -107,3 +107,20 @@ func TestAMissedTombstoneConcernsOnlyTheCopysReadersAndErasure(t *testing.T) {
 		p.target.AwaitFinding("removed-values-saved")
 	})
 }
+
+// Without max.compaction.lag.ms, the copy keeps a tombstone for its own readers as any other topic does.
+func TestTombstoneOfAnErasedKeyStaysInTheCopyForItsReaders(t *testing.T) {
+	withPair(t, side{}, side{}, func(p *pair) {
+		p.source.ExpectCommand(0, "topic create t --config cleanup.policy=compact --config delete.retention.ms=20000")
+		p.source.AppendRecords("t", "alice="+harness.MarkedValue, "bob=1")
+		p.mirror()
+		p.source.ExpectCommand(0, harness.EraseAliceIn("t", "5m"))
+		p.catchUp()
+		p.target.ExpectCommand(0, harness.EraseAliceIn("t", "5m"))
+		served := func() []string { return p.target.Serves(p.target.Leader("t", 0), "t", kgo.ReadCommitted()).Records }
+		time.Sleep(5 * time.Minute)
+		require.Equal(p, []string{"1 bob=1", "2 alice"}, served())
+		time.Sleep(7 * time.Minute)
+		require.Equal(p, []string{"1 bob=1"}, served())
+	})
+}

@@ -329,7 +329,7 @@ bench-kafka: ## full speed, mixed load, synced writes and compaction beside Apac
 	$(MEASURE) -beside kafka $(if $(RUN),$(if $(PAGE),-page docs/reference/performance.md),$(if $(QUICK),-run mixed,-run '$(PAGE_CASES)$(if $(SHORT),,|production)' -page))
 
 .PHONY: bench-summary
-bench-summary: ## the figures of the README and the performance page, from one run beside Apache Kafka; takes about 35 minutes on an idle machine, and rewrites both
+bench-summary: ## the figures of the README and the performance page, from one run beside Apache Kafka; takes about an hour on an idle machine, needs root, and rewrites both
 	$(GO) run ./test/bench -beside kafka -summary -page
 
 .PHONY: scale

@@ -293,7 +293,6 @@ func (t *speedTrial) round(k kind, purpose string, length time.Duration) (r spee
 	return r, err
 }
 
-// withEmptyTopic returns once the topic's files are gone again, so that the next round does not share the machine with their deletion.
 func (t *speedTrial) withEmptyTopic(k kind, fn func(*cluster) error) error {
 	e := t.env
 	if k == prototypes { // It cannot delete a topic, and needs no warm-up.
@@ -305,11 +304,16 @@ func (t *speedTrial) withEmptyTopic(k kind, fn func(*cluster) error) error {
 		})
 	}
 	configs := map[string]*string{"compression.type": new(cmp.Or(t.cell.topicCodec, "producer"))}
-	c, err := e.ensureTopic(t.on[k], t.on[k].newName(), fullSpeedPartitions, configs)
+	return e.withEmptyTopic(t.on[k], fullSpeedPartitions, configs, fn)
+}
+
+// withEmptyTopic returns once the topic's files are gone again, so that the next round does not share the machine with their deletion.
+func (e *env) withEmptyTopic(on *mixCluster, partitions int, configs map[string]*string, fn func(*cluster) error) error {
+	c, err := e.ensureTopic(on, on.newName(), partitions, configs)
 	if err != nil {
 		return err
 	}
-	if err := c.writeToEachPartition(e.ctx, fullSpeedPartitions); err != nil {
+	if err := c.writeToEachPartition(e.ctx, int32(partitions)); err != nil {
 		return err
 	}
 	if err := errors.Join(fn(c), c.deleteTopic(e.ctx)); err != nil {

@@ -162,6 +162,10 @@ func (e *env) withContenders(all []*contender, fn func() error) error {
 		c.devices = append(c.devices, disk.Dir)
 	}
 	logDir := func(id string) string { return filepath.Join(dir, id, "data") }
+	settings := []string{"log.dirs=" + logDir("{id}")}
+	if !c.synced {
+		settings = append(settings, "log.flush.interval.messages=9223372036854775807")
+	}
 	return e.withNewCluster(c.software, func(started *cluster) error {
 		c.cluster = started
 		for i, b := range c.nodes {
@@ -171,7 +175,7 @@ func (e *env) withContenders(all []*contender, fn func() error) error {
 			return err
 		}
 		return e.withContenders(all[1:], fn)
-	}, "log.dirs="+logDir("{id}"))
+	}, settings...)
 }
 
 // keyedRounds warms the contenders up and lets them take turns.

@@ -244,7 +244,7 @@ func run(ctx context.Context, o options) (err error) {
 		}
 	}
 	if o.beside == "kafka" || o.match != "" { // These cases take long and need Java or kcat, so a plain make bench leaves them out.
-		list = slices.Concat(fullSpeedCases, readCases, []benchCase{{librdkafkaID, librdkafkaOnThreeNodes}}, list)
+		list = slices.Concat(fullSpeedCases, durableCases, readCases, []benchCase{{librdkafkaID, librdkafkaOnThreeNodes}}, list)
 	}
 	table, err := shared.runAll(list, match)
 	if shared.store != nil && err == nil {

@@ -54,7 +54,7 @@ func shownReads() (names []string) {
 }
 
 func allShown() []string {
-	names := slices.Concat(shown, shownReads(), shownLibrdkafka, shownCodecChange, shownTables, shownCompaction, shownFixedCosts)
+	names := slices.Concat(shown, shownDurable(), shownReads(), shownLibrdkafka, shownCodecChange, shownTables, shownCompaction, shownFixedCosts)
 	for _, c := range speedCells() {
 		names = append(names, c.rowNames()...)
 	}
@@ -121,7 +121,7 @@ const syncedIntroduction = `
 ## Synced writes
 
 Ten producers send 20,000 keyed records of 200 bytes per second for ten seconds (linger.ms=5, acks=all). **Only the synced
-column survives a power failure**: its topics have flush.messages=1. Bytes and flushes are those of all nodes' devices.
+column survives a power failure.** That is kbroker's default, and the other column has opted out. Bytes and flushes are those of all nodes' devices.
 %s
 
 `
@@ -129,6 +129,13 @@ column survives a power failure**: its topics have flush.messages=1. Bytes and f
 const pageIntroduction = `# Benchmark results
 
 [Performance](../../docs/reference/performance.md) has the main loads from a run of its own, and [Benchmarks](README.md) says how to run each case.
+`
+
+const durableIntroduction = `
+## The price of syncs
+
+One node takes records of 1 KB from one producer at full speed, or 1,000 a second from 20 producers. Clients and brokers have their defaults,
+so **only kbroker syncs**. In the rows that say so, Kafka's topic has flush.messages=1. The slow disk adds 4 ms to each flush.
 `
 
 const readsIntroduction = `
@@ -173,7 +180,8 @@ These are the flushes and bytes that reach the device, as for synced writes. The
 // page returns the page with all tables.
 func (all results) page() string {
 	var b strings.Builder
-	b.WriteString(pageIntroduction + all.fullSpeedSection() + all.comparison(readsIntroduction, shownReads()))
+	b.WriteString(pageIntroduction + all.comparison(durableIntroduction+"\n", shownDurable()))
+	b.WriteString(all.fullSpeedSection() + all.comparison(readsIntroduction, shownReads()))
 	b.WriteString(all.comparison(librdkafkaIntroduction, shownLibrdkafka))
 	b.WriteString(all.comparison(smallWritesIntroduction, shown))
 	shownRuns := map[int]bool{}

@@ -101,6 +101,7 @@ func (all results) summaryPage() string {
 			fmt.Fprintf(&b, "%s %s | %s |\n", found[0].summaryLine(), c.throughput(rate.Kbroker), c.throughput(rate.Kafka))
 		}
 	}
+	table(durableIntroduction+"\n| Load | Measure | kbroker | Kafka | Better by |\n|---|---|---|---|---|\n", shownDurable(), result.lineWithMeasure)
 	table(smallWritesSummary, smallWrites, result.lineWithMeasure)
 	table(readingIntroduction, summaryReads, result.summaryLine)
 	table(librdkafkaSummary, shownLibrdkafka, result.summaryLine)

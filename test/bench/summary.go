@@ -26,7 +26,7 @@ const (
 func summaryCases() []benchCase {
 	return []benchCase{
 		{tablesCase, compactionOfTables}, fullSpeedCases[0], mixedCases[0], syncedCases[0], {startCase, startEmpty},
-		fullSpeedCases[1], readCases[0], {librdkafkaID, librdkafkaOnThreeNodes},
+		durableCases[0], durableCases[1], fullSpeedCases[1], readCases[0], {librdkafkaID, librdkafkaOnThreeNodes},
 	}
 }
 
@@ -50,7 +50,7 @@ var (
 )
 
 func summaryNames() []string {
-	names := slices.Concat(shownTables, smallWrites, summaryReads, shownLibrdkafka, []string{idleAnonymous, idleRSS})
+	names := slices.Concat(shownTables, shownDurable(), smallWrites, summaryReads, shownLibrdkafka, []string{idleAnonymous, idleRSS})
 	for _, c := range summaryCells {
 		names = append(names, c.name()+cpuMeasure, c.name()+rateMeasure)
 	}

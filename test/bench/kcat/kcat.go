@@ -3,6 +3,7 @@
 package kcat
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"errors"
@@ -46,6 +47,24 @@ func Produce(ctx context.Context, broker, topic string, size, count, perSecond i
 		_, err = fmt.Fprintf(lines, "%d:%s\n", i, value)
 	}
 	return errors.Join(err, lines.Close(), cmd.Wait()) // kcat fails if a record was not delivered.
+}
+
+// WriteRecords writes a file for ProduceFile, with records that have different keys.
+func WriteRecords(path string, size, count int) error {
+	f, err := os.Create(path)
+	if err != nil {
+		return err
+	}
+	lines, value := bufio.NewWriterSize(f, 1<<20), bytes.Repeat([]byte{'v'}, size)
+	for i := range count {
+		fmt.Fprintf(lines, "%d:%s\n", i, value)
+	}
+	return errors.Join(lines.Flush(), f.Sync(), f.Close()) // The disk would otherwise be busy with it during a measurement.
+}
+
+// ProduceFile sends the first records of that file as fast as it can, with librdkafka's defaults.
+func ProduceFile(ctx context.Context, broker, topic, path string, count int) error {
+	return command(ctx, broker, topic, "-P", "-K", ":", "-c", fmt.Sprint(count), "-l", path).Run()
 }
 
 // Reader follows all partitions of a topic, with librdkafka's defaults. It prints one byte for each record.

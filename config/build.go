@@ -11,7 +11,7 @@ import (
 
 // build turns the collected settings into a Config. It returns nil if it adds to l.problems.
 func (l *loader) build() *Config {
-	c := &Config{cached: new(atomic.Value)}
+	c := &Config{cached: new(atomic.Value), syncing: new(atomic.Value)}
 	l.checkValues()
 	l.linkIDs()
 	l.chooseDefaults()

@@ -56,6 +56,8 @@ type Config struct {
 	brokerHalf bool
 	// cached holds the last *dynamicResult of WithDynamic. A generic type would be compiled in every package that uses a Config.
 	cached *atomic.Value
+	// syncing holds the result of SyncingByDefault.
+	syncing *atomic.Value
 }
 
 // Node holds the identity and the addresses of this process.

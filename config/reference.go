@@ -62,6 +62,9 @@ func (k *Key) shownDefault() *string {
 	if d, ok := chosenDefaults[k.Name]; ok && brokerKeys.byName[k.Name] == k {
 		return &d
 	}
+	if k.Name == flushMessagesKey || k.Name == flushMessagesDefaultKey {
+		return new("1") // See Config.SyncingByDefault.
+	}
 	return k.Default
 }
 

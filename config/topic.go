@@ -31,6 +31,9 @@ type Topic struct {
 	FileDeleteDelay time.Duration `key:"file.delete.delay.ms"`
 	FlushInterval   time.Duration `key:"flush.ms"`
 	FlushMessages   int64         `key:"flush.messages"`
+	// Synced is set if every record is synced before acks=all is answered and before a consumer sees it. FlushMessages then only
+	// decides whether acks=1 waits too, and is math.MaxInt64 unless somebody has set it.
+	Synced bool
 
 	IndexIntervalBytes   int32 `key:"index.interval.bytes"`
 	MaxMessageBytes      int32 `key:"max.message.bytes"`
@@ -146,6 +149,7 @@ func (c *Config) buildTopic(overrides map[string]string) (*Topic, error) {
 	if !small.null {
 		t.SegmentBytes = int32(small.num)
 	}
+	c.resolveSyncs(t, overrides)
 	t.Tier.resolve(t)
 	t.MaxCompactionLag = max(t.MaxCompactionLag, t.MinCompactionLag) // The minimum wins, because compaction cannot be undone.
 	return t, nil

@@ -89,7 +89,7 @@ func (c *change) rewrites() bool {
 func (c *change) voidJournalEntries() error {
 	p := c.p
 	onlySealed := c.swap != nil && !slices.Contains(c.swap.old, p.log.Active())
-	if onlySealed && p.synced.Attached() && p.Config().FlushMessages != math.MaxInt64 {
+	if onlySealed && p.synced.Attached() && p.Config().SyncsByCount() {
 		p.manifest.ensure()
 		return p.synced.renewID()
 	}

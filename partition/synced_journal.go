@@ -178,13 +178,16 @@ func (s *syncState) tail() (t unsyncedTail, bypass journal.Bypass) {
 	return unsyncedTail{r, s, active, from, to}, journal.NoBypass
 }
 
-// Read copies the bytes, which are normally in the page cache. They count only if Current holds afterwards.
+// Read copies the bytes, which are in the tail cache or normally in the page cache. They count only if Current holds afterwards.
 func (t unsyncedTail) Read(data []byte) error {
 	slice, err := t.segment.Slice(t.Pos, t.Len)
 	if err != nil {
 		return err
 	}
 	defer slice.Release()
+	if slice.CopyIfCached(data) {
+		return nil
+	}
 	f, pos := slice.File()
 	_, err = f.ReadAt(data, pos)
 	return err

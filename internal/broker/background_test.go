@@ -10,7 +10,7 @@ import (
 
 func TestAFloodedLogIsSyncedEarlyOnlyBesideSmallWrites(t *testing.T) {
 	run(t, func(t *testing.T) {
-		c := newCluster(t, 2)
+		c := newCluster(t, 2, unsynced)
 		c.createTopic("t", []int32{1, 2})
 		leader, large := c.nodes[1], strings.Repeat("x", 1_000_000)
 		synced := func() []int64 {

@@ -71,7 +71,7 @@ func TestTruncationLowersTheSavedRecoveryPoint(t *testing.T) {
 func TestANewReplicaOfALogThatStartsInsideABatchSurvivesACrash(t *testing.T) {
 	for seed := range uint64(8) {
 		run(t, func(t *testing.T) {
-			c := newCluster(t, 2)
+			c := newCluster(t, 2, unsynced)
 			c.createTopic("t", []int32{1})
 			_, err := c.nodes[1].replica("t").appendAsLeader(batchOf(t, "a", strings.Repeat("b", 2000), "c"), -1, partition.AppendOptions{ProduceVersion: 9}, nil)
 			require.NoError(t, err)

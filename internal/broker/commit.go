@@ -165,8 +165,9 @@ func (r *replica) Flushed(err error) {
 		r.failWaiters(err)
 		return
 	}
-	r.complete(&r.waits.flushes, r.log().Durability().End(), nil)
-	r.advanceHighWatermark(nil)
+	synced := r.log().Durability().End()
+	r.advanceHighWatermark(nil) // This comes first, so that whoever is answered next finds the records committed.
+	r.complete(&r.waits.flushes, synced, nil)
 	if t := r.tier.Load(); t != nil {
 		t.Flushed()
 	}

@@ -19,6 +19,11 @@ import (
 func (b *Broker) DeleteRecords(ctx context.Context, timeout time.Duration, ps []DeleteRecordsPartition) []DeletedRecords {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	var answered commitWaits
+	for _, p := range ps {
+		answered.add(b, p.Topic, p.Partition)
+	}
+	answered.await(ctx, &b.loops)
 	out, deletions := make([]DeletedRecords, len(ps)), make([]*deletion, len(ps))
 	for i, p := range ps {
 		out[i].LowWatermark = model.NoOffset

@@ -10,7 +10,7 @@
 //	replication                   fetching from leaders             follower.go
 //	internal/broker/compaction    coordinated compaction            works on the logstore.Log directly
 //
-// Where to read:
+// The stories in testdata/stories show when a leader answers a write, and when a consumer gets it. Where to read:
 //
 //	a produce    produce.go up to the append, commit.go from there to the answer; txnverify.go if it begins a transaction;
 //	             lease.go if the broker may have been replaced
@@ -38,6 +38,8 @@
 //	broker.B8  A follower deletes committed records that its leader lacks only after an unclean election. Otherwise the leader gives way,
 //	    or the records are set aside.
 //	broker.B9  Logs are created, deleted and reopened by one loop and without Broker.applying, except at the start and in a salvage.
+//	broker.B10 Unless its topic has opted out, a record is committed only when every in-sync replica has synced it. So acks=all and all
+//	    consumers wait for those syncs, and acks=1 does not (syncpolicy.go).
 //
 // Lock order: Broker.applying, markerSource, Broker.assigning, replica.role, replica.insync, replica.waits, Watch.mu. The locks of the five
 // packages above come after replica.role. Waiters are woken with no lock of the replica held.

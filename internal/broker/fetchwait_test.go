@@ -103,7 +103,7 @@ func TestWritesOnlyCountForAWaitingFetch(t *testing.T) {
 			t.Run(fmt.Sprintf("%s, session %t", name, session), func(t *testing.T) {
 				run(t, func(t *testing.T) {
 					const writes = 60
-					c := newCluster(t, len(tc.replicas), noTailCache)
+					c := newCluster(t, len(tc.replicas), noTailCache, unsynced)
 					var reads atomic.Int64
 					c.nodes[1].onLogReads(func(string) { reads.Add(1) })
 					topics, leader := c.numberedTopics(20, tc.replicas), c.nodes[tc.replicas[0]]
@@ -135,7 +135,7 @@ func TestWritesOnlyCountForAWaitingFetch(t *testing.T) {
 // The same holds for a follower with a large replica.fetch.min.bytes.
 func TestWritesOnlyCountForAWaitingFollower(t *testing.T) {
 	run(t, func(t *testing.T) {
-		c := newCluster(t, 2, "replica.fetch.min.bytes=100000", noTailCache)
+		c := newCluster(t, 2, "replica.fetch.min.bytes=100000", noTailCache, unsynced)
 		var reads atomic.Int64
 		c.nodes[1].onLogReads(func(string) { reads.Add(1) })
 		topics := c.numberedTopics(20, []int32{1, 2})
@@ -153,7 +153,7 @@ func TestWritesOnlyCountForAWaitingFollower(t *testing.T) {
 // Records behind an open transaction make the count too high. A write then costs a read of its own partition at most.
 func TestAWrongCountCostsOnePartition(t *testing.T) {
 	run(t, func(t *testing.T) {
-		c := newCluster(t, 1, noTailCache)
+		c := newCluster(t, 1, noTailCache, unsynced)
 		n := c.nodes[1]
 		var reads atomic.Int64
 		n.onLogReads(func(string) { reads.Add(1) })
@@ -188,7 +188,7 @@ func TestAWrongCountCostsOnePartition(t *testing.T) {
 // Writes to a partition that has reached its own limit add nothing.
 func TestAFullPartitionDoesNotWakeAFetch(t *testing.T) {
 	run(t, func(t *testing.T) {
-		c := newCluster(t, 1, noTailCache)
+		c := newCluster(t, 1, noTailCache, unsynced)
 		n := c.nodes[1]
 		var reads atomic.Int64
 		n.onLogReads(func(string) { reads.Add(1) })

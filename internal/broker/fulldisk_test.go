@@ -93,6 +93,7 @@ func TestAFullDiskCanBeFreedAfterARestart(t *testing.T) {
 
 // freeAfterRestart lets another program take the last block before the stop, and again before the start.
 func freeAfterRestart(t *testing.T, remedy func(*cluster), restart string) {
+	const journalGone = 10 * time.Second // A full directory gives its journal up, which makes room.
 	c := smallDisks(t, 2)
 	both := []*clusterNode{c.nodes[2], c.nodes[1]}
 	c.createTopic("big", []int32{1, 2})
@@ -100,6 +101,8 @@ func freeAfterRestart(t *testing.T, remedy func(*cluster), restart string) {
 		<-c.nodes[1].produce("big", largeValue, -1, time.Second)
 	}
 	for _, n := range both {
+		n.crowd()
+		time.Sleep(journalGone)
 		n.crowd()
 		if time.Sleep(6 * time.Second); restart == "crash" {
 			n.crash(1, 100)

@@ -21,6 +21,13 @@ const (
 
 // ListOffsets answers for each partition in the order of the request.
 func (b *Broker) ListOffsets(ctx context.Context, req ListOffsetsRequest) []ListedOffset {
+	var answered commitWaits
+	for i := range req.Partitions {
+		if p := &req.Partitions[i]; req.ReplicaID == model.NoLeader && p.Timestamp != earliestOffset {
+			answered.add(b, p.Topic, p.Partition)
+		}
+	}
+	answered.await(ctx, &b.loops)
 	out := make([]ListedOffset, len(req.Partitions))
 	for i := range req.Partitions {
 		out[i] = b.listOffset(&req, &req.Partitions[i])

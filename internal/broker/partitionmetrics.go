@@ -31,7 +31,7 @@ const otherPartitionsLabel = "(other)"
 
 func newSyncTimes() *prometheus.HistogramVec {
 	return prometheus.NewHistogramVec(prometheus.HistogramOpts{
-		Name: "kbroker_log_sync_seconds", Help: "Time to sync a log or the journal: after a roll, and as flush.messages or flush.ms ask.",
+		Name: "kbroker_log_sync_seconds", Help: "Time to sync a log or the journal. Writes with acks=all wait for it, unless their topic has opted out.",
 		Buckets: []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30},
 	}, []string{"dir"})
 }

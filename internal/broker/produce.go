@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -20,7 +19,8 @@ import (
 )
 
 // Produce appends to each partition in turn. With acks 0 and 1 it answers after the append, or after the sync if flush.messages requires
-// one. With acks -1 it answers when the high watermark has passed the records, and so it does with acks 1 while the broker lacks its lease.
+// one. With acks -1 it answers when the high watermark has passed the records, which by default needs their sync on all in-sync replicas.
+// So it does with acks 1 while the broker lacks its lease.
 func (b *Broker) Produce(ctx context.Context, req ProduceRequest, done func([]ProduceResult)) {
 	op := &produceOp{parked: &b.stats.parkedProduces, done: done}
 	op.results = slices.Grow(op.oneResult[:0], len(req.Partitions))[:len(req.Partitions)]
@@ -99,18 +99,22 @@ func (b *Broker) producePartition(ctx context.Context, op *produceOp, i int, req
 	r.noteWrite(req.Client, ap.end())
 	b.stats.countAppend(r.topic, ap.end()-ap.FirstOffset, len(p.Records))
 	res.BaseOffset, res.LogAppendTime, res.LogStartOffset = ap.FirstOffset, ap.LogAppendTime, ap.LogStartOffset
+	awaitsSync := ap.syncDue && (acksOneWaits(r.log()) || record.Batch(records).IsTransactional())
+	if ap.syncDue && req.Acks != -1 {
+		r.early.note(ap.end())
+	}
 	switch {
 	case ap.Committed: // the only replica has it, and no sync is required
 	case req.Acks == -1: // mutant: early-ack
 		op.await(r, ap, i, untilCommitted)
 	case req.Acks == 1 && b.leaseWaits.mustWait(r): // mutant: ack-without-lease
 		until := untilLeased
-		if ap.syncDue {
+		if awaitsSync {
 			until = untilLeasedAndFlushed
 		}
 		op.await(r, ap, i, until)
 		b.leaseWaits.parked.Wake()
-	case ap.syncDue:
+	case awaitsSync:
 		op.await(r, ap, i, untilFlushed)
 	}
 	if ap.syncDue {
@@ -171,7 +175,7 @@ func (b *Broker) produceTarget(req *ProduceRequest, p *ProducePartition) (*repli
 type appended struct {
 	partition.AppendResult
 	epoch int32
-	// syncDue is set if the records need a sync before they are acknowledged. The caller must request it.
+	// syncDue is set if the records need a sync before they are committed. The caller must request it.
 	syncDue bool
 }
 
@@ -213,7 +217,7 @@ func (r *replica) appendAsLeader(recs []byte, acks int16, o partition.AppendOpti
 		if err := r.stored.Admit(use, len(recs)); err != nil {
 			return partition.AppendResult{}, err
 		}
-		o.OnlyReplica = len(r.partitionState().Replicas) < 2 && r.log().Config().FlushMessages == math.MaxInt64 && !r.b.syncs.transactions.Load()
+		o.OnlyReplica = len(r.partitionState().Replicas) < 2 && !r.log().Config().SyncsByCount() && !r.b.syncs.transactions.Load()
 		return r.log().AppendAsLeader(recs, r.role.epoch, o)
 	})
 }

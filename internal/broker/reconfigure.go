@@ -47,7 +47,7 @@ func withoutDefaultLocalRetention(cfg *config.Topic, own map[string]string) *con
 // applyBrokerConfig adapts the logs and fetchers to changed dynamic broker settings, and reports whether there were any.
 // They are also the defaults of all topics.
 func (b *Broker) applyBrokerConfig(d *metadata.Delta) (changed bool) {
-	if len(d.Configs) == 0 || !settings.Differ(b.o.NodeID, d.Old, d.New) {
+	if !settings.Differ(b.o.NodeID, d.Old, d.New) {
 		return false
 	}
 	cfg, left := b.o.Settings.At(d.New)

@@ -47,12 +47,13 @@ type replica struct {
 	damage    *repair.Log
 	erasure   erasureState
 	firstCopy firstCopy
+	early     earlyAnswers
 	filter    readfilter.Filter
 	// consumers are the clients that read a compacted log from its start.
 	consumers clients.Partition
 	// consumedUntil is 0 unless a consumer has read this replica as a follower; see HasConsumers.
 	consumedUntil atomic.Int64
-	// transactionSyncedAt is the Unix time when a transaction last needed a sync of a log without flush.messages.
+	// transactionSyncedAt is the Unix time when a transaction last needed a sync of a log that has opted out.
 	transactionSyncedAt atomic.Int64
 	// throttled is nil until the topic has a list of throttled replicas (throttle.go).
 	throttled atomic.Pointer[throttledSides]

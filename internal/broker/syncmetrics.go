@@ -8,8 +8,8 @@ import (
 var (
 	descBypassed = newDesc("kbroker_journal_bypasses_total", "Syncs of a log that the journal could not take, by cause: join, roll, large or unavailable. "+
 		"With shared=true, many logs have shared two syncs of their volume.", "cause", "shared")
-	descSyncedTopic = newDesc("kbroker_topic_syncs_coordinators", "1 for each topic whose flush.messages or flush.ms makes coordinators and all "+
-		"transactions sync. At most 100 topics are listed.", "topic")
+	descSyncedTopic = newDesc("kbroker_topic_syncs_coordinators", "In a cluster that has opted out of syncs, 1 for each topic whose "+
+		"flush.messages or flush.ms makes coordinators and all transactions sync. At most 100 topics are listed.", "topic")
 )
 
 // maxSyncedTopicSeries bounds the series in a cluster whose default is to sync.

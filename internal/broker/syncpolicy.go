@@ -13,9 +13,11 @@ import (
 	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/storage/journal"
+	"github.com/kbroker/kbroker/partition"
 )
 
-// flushLimits are flush.messages and flush.ms.
+// flushLimits say after how many records, and after what time, a log is synced.
 type flushLimits struct {
 	messages int64
 	interval time.Duration
@@ -23,21 +25,28 @@ type flushLimits struct {
 
 var noFlush = flushLimits{math.MaxInt64, math.MaxInt64}
 
-func flushLimitsOf(c *config.Topic) flushLimits { return flushLimits{c.FlushMessages, c.FlushInterval} }
+func flushLimitsOf(c *config.Topic) flushLimits {
+	if c.Synced {
+		return flushLimits{1, c.FlushInterval}
+	}
+	return flushLimits{c.FlushMessages, c.FlushInterval}
+}
 
 func (a flushLimits) stricter(b flushLimits) flushLimits {
 	return flushLimits{min(a.messages, b.messages), min(a.interval, b.interval)}
 }
 
-// syncPolicy makes transactions, offsets and share acknowledgements as durable as the records that they refer to. The coordinators' topics
-// get the strictest flush settings of any topic in the cluster. A finer rule would not do: a producer's epoch is written before it is known
+// syncPolicy makes transactions, offsets and share acknowledgements as durable as the records that they refer to. By default all of them
+// are synced. In a cluster that has opted out, the coordinators' topics get the strictest flush settings of any topic. A finer rule would not do: a producer's epoch is written before it is known
 // which topics it will use, and followers do not interpret what they copy.
 //
 // While the coordinators sync at all, every transactional batch and marker is synced on all topics. For example, a job copies between two
 // unsynced topics, and an unrelated one has flush.ms=1000. The job's offsets are then durable within a second. If its output were not, it
 // would skip input after a power failure.
 type syncPolicy struct {
-	// topics has the topics that make a coordinator sync. It and strictest belong to Broker.applying.
+	// byDefault is set unless the cluster has opted out. Otherwise topics has those that make a coordinator sync. Both, and strictest,
+	// belong to Broker.applying.
+	byDefault bool
 	topics    map[string]flushLimits
 	strictest flushLimits
 	// published is a copy of topics for other goroutines.
@@ -72,6 +81,9 @@ func (b *Broker) SyncedTopics() SyncedTopics {
 // announce names the topics that the coordinators' new settings come from.
 func (p *syncPolicy) announce(log *zap.Logger) {
 	const maxNames = 10
+	if p.byDefault {
+		return
+	}
 	if len(p.topics) == 0 {
 		log.Info("the coordinators no longer sync their logs, because no topic has flush.messages or flush.ms")
 		return
@@ -89,9 +101,18 @@ func (b *Broker) applySyncPolicy(d *metadata.Delta, defaultsChanged bool) (chang
 	}
 	p := &b.syncs
 	first, dirty := p.topics == nil, false
+	if first || defaultsChanged {
+		format := journal.Plain
+		if d.New.SyncsByDefault() {
+			format = journal.Stamped
+		}
+		b.store.EnableJournals(format)
+		defaults, _ := b.topicDefaults.Load().StoredTopic(nil) // Only overrides can fail.
+		p.byDefault, p.topics, dirty = d.New.SyncsByDefault() && defaults.Synced, map[string]flushLimits{}, true
+	}
 	update := func(name string) {
 		limits := noFlush
-		if d.New.Topic(name) != nil && name != model.ShareGroupStateTopic && name != model.SchemasTopic {
+		if !p.byDefault && d.New.Topic(name) != nil && name != model.ShareGroupStateTopic && name != model.SchemasTopic {
 			if cfg, err := b.topicDefaults.Load().StoredTopic(d.New.Config(metadata.ResourceTopic, name)); err == nil {
 				limits = flushLimitsOf(cfg)
 			}
@@ -102,10 +123,6 @@ func (b *Broker) applySyncPolicy(d *metadata.Delta, defaultsChanged bool) (chang
 		} else {
 			p.topics[name], dirty = limits, dirty || !ok || old != limits
 		}
-	}
-	if first {
-		b.store.EnableJournals()
-		p.topics = map[string]flushLimits{}
 	}
 	if first || defaultsChanged {
 		for t := range d.New.TopicsFrom("") {
@@ -132,7 +149,9 @@ func (b *Broker) applySyncPolicy(d *metadata.Delta, defaultsChanged bool) (chang
 // recompute reports whether the settings of the coordinators have changed.
 func (p *syncPolicy) recompute(img *metadata.Image) bool {
 	before := p.strictest
-	p.strictest = noFlush
+	if p.strictest = noFlush; p.byDefault {
+		p.strictest.messages = 1
+	}
 	for name, limits := range p.topics {
 		if !model.IsInternalTopic(name) { // One coordinator's own settings are not passed on to the others.
 			p.strictest = p.strictest.stricter(limits)
@@ -178,6 +197,7 @@ func (p *syncPolicy) forCoordinator(topic string, cfg *config.Topic) *config.Top
 	if topic == model.TransactionStateTopic && p.transactions.Load() { // mutant: forgetful-coordinator
 		own.FlushMessages = 1 // A durable batch whose coordinator has forgotten it would keep its transaction open for ever.
 	}
+	own.Synced = own.FlushMessages == 1
 	return &own
 }
 
@@ -186,7 +206,7 @@ func (p *syncPolicy) forCoordinator(topic string, cfg *config.Topic) *config.Top
 func (r *replica) syncedEnd() (end int64, due bool) {
 	log := r.log()
 	end = log.LogEndOffset()
-	limit, txnEnd := log.Config().FlushMessages, r.syncedTransactionsEnd()
+	limit, txnEnd := flushLimitsOf(log.Config()).messages, r.syncedTransactionsEnd()
 	if limit == math.MaxInt64 && txnEnd == 0 {
 		return end, false
 	}
@@ -194,6 +214,12 @@ func (r *replica) syncedEnd() (end int64, due bool) {
 		return synced, true
 	}
 	return end, false
+}
+
+// acksOneWaits reports whether a write with acks=1 is answered only after the sync that is due. As in Kafka, it is if flush.messages
+// asks for that sync. The syncs of the default delay only the commit.
+func acksOneWaits(log *partition.Partition) bool {
+	return log.LogEndOffset()-log.Durability().End() >= log.Config().FlushMessages
 }
 
 // syncedTransactionsEnd returns the offset up to which the log must be synced for the sake of transactions.
@@ -218,13 +244,13 @@ func (r *replica) SyncDue() bool {
 	return due
 }
 
-// syncMemory is how long a log without flush.messages counts as synced after a transaction has made it sync. Its followers then fetch it
+// syncMemory is how long a log that has opted out counts as synced after a transaction has made it sync. Its followers then fetch it
 // together with the synced topics, whose syncs delay it. A move back after every marker would interrupt both fetchers each time.
 const syncMemory = time.Minute
 
 // SyncsAppends implements replication.LogOwner.
 func (r *replica) SyncsAppends() bool {
-	if r.log().Config().FlushMessages != math.MaxInt64 {
+	if r.log().Config().SyncsByCount() {
 		return true
 	}
 	hasTransactions := r.b.syncs.transactions.Load() && r.log().Durability().TransactionalEnd() > 0
@@ -233,7 +259,7 @@ func (r *replica) SyncsAppends() bool {
 
 // RequestSync implements replication.LogOwner.
 func (r *replica) RequestSync() {
-	if r.log().Config().FlushMessages == math.MaxInt64 {
+	if !r.log().Config().SyncsByCount() {
 		r.transactionSyncedAt.Store(time.Now().Unix())
 	}
 	r.stored.RequestSync()

@@ -130,7 +130,7 @@ func TestSyncMarkersAreWrittenOnlyAtTheirLevel(t *testing.T) {
 
 func TestANewReplicaSyncsOnceBeforeItJoinsAndDelaysNoOtherTopic(t *testing.T) {
 	run(t, func(t *testing.T) {
-		c := newCluster(t, 2)
+		c := newCluster(t, 2, unsynced)
 		leader, follower := withPlainAndSyncedTopics(c)
 		c.createTopic("moved", []int32{1})
 		leader.must("moved", "a", "b")
@@ -154,7 +154,7 @@ func TestANewReplicaSyncsOnceBeforeItJoinsAndDelaysNoOtherTopic(t *testing.T) {
 // A large copy takes long to sync on a healthy disk too. A disk that is slow or hangs has findings of its own.
 func TestALongFirstSyncOfANewReplicaIsNoFinding(t *testing.T) {
 	run(t, func(t *testing.T) {
-		c := newCluster(t, 2)
+		c := newCluster(t, 2, unsynced)
 		leader, follower := withPlainAndSyncedTopics(c)
 		c.createTopic("moved", []int32{1})
 		leader.must("moved", "a", "b")
@@ -171,7 +171,7 @@ func TestALongFirstSyncOfANewReplicaIsNoFinding(t *testing.T) {
 
 func TestAReplicaThatRestartsInItsCopyOfACompactedLogStillSyncs(t *testing.T) {
 	run(t, func(t *testing.T) {
-		c := newCluster(t, 2)
+		c := newCluster(t, 2, unsynced)
 		c.createTopic("synced", []int32{1}, "flush.messages", "1")
 		c.createTopic("t", []int32{1, 2}, tiny...)
 		c.stopInTurn(2)
@@ -203,7 +203,7 @@ func TestAVerificationDoesNotUseUpTheSyncOfANewReplica(t *testing.T) {
 
 func TestANewReplicaDoesNotSyncWithoutASyncedTopic(t *testing.T) {
 	run(t, func(t *testing.T) {
-		c := newCluster(t, 2)
+		c := newCluster(t, 2, unsynced)
 		c.createTopic("moved", []int32{1})
 		c.nodes[1].must("moved", "a")
 		c.reassign("moved", 1, 2)
@@ -214,7 +214,7 @@ func TestANewReplicaDoesNotSyncWithoutASyncedTopic(t *testing.T) {
 
 func TestAnOldAbortMakesNoWriteWaitForTheSyncsOfOtherTopics(t *testing.T) {
 	run(t, func(t *testing.T) {
-		c := newCluster(t, 2)
+		c := newCluster(t, 2, unsynced)
 		leader, follower := withPlainAndSyncedTopics(c)
 		require.NoError(t, leader.beginTransaction(func() {}, "plain"))
 		leader.writeMarker("plain", model.Marker{ProducerID: 7})

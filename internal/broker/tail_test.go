@@ -152,6 +152,7 @@ func TestAHangingReadHoldsUpNoAcknowledgement(t *testing.T) {
 		time.Sleep(time.Second)
 		require.NoError(t, (<-n.produce("t0", "x", 1, time.Minute)).err)
 		written := n.produce("t1", "x", -1, time.Minute)
+		synctest.Wait() // The journal reads both writes back.
 		consumer := n.park(FetchRequest{ReplicaID: -1, MinBytes: 1, MaxWait: time.Hour}, true, "t1")
 		follower := n.watcher(asFollower, topics...)
 		for offset, name := range topics {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -25,6 +26,22 @@ type featureChange struct {
 	Feature string `json:"feature"`
 	From    int16  `json:"from"`
 	To      int16  `json:"to"`
+}
+
+func (c featureChange) beginsSyncs() bool {
+	return c.Feature == metadata.FeatureKbrokerVersion && c.From < metadata.LevelSyncedByDefault && c.To >= metadata.LevelSyncedByDefault
+}
+
+// announceSyncs says what the new level means for writes. The first text also holds if the brokers cannot be asked.
+func announceSyncs(ctx context.Context, r *command.Remote, a *admin.Client) {
+	given, _ := a.GivenFlushMessages(ctx)
+	if _, optedOut := given[admin.Unsynced]; !optedOut || len(given) > 1 {
+		r.Progressf("from level %d on, every write is synced to disk unless its topic or the cluster has opted out; "+
+			"'kbroker docs operate/syncs' has the price, and how to opt out", metadata.LevelSyncedByDefault)
+		return
+	}
+	r.Progressf("writes stay unsynced, as in Apache Kafka, because %s opts out; 'kbroker docs operate/syncs' says how to have them "+
+		"survive a power failure", admin.FlushMessagesDefault)
 }
 
 func featureList(o command.Options) *cobra.Command {
@@ -91,7 +108,11 @@ func featureUpdate(o command.Options, how admin.FeatureDirection, c *cobra.Comma
 			if err := cmp.Or(err, outcomes.Err()); err != nil {
 				return err
 			}
-			return showFeatureChanges(r, changes, *dryRun)
+			err = showFeatureChanges(r, changes, *dryRun)
+			if slices.ContainsFunc(changes, featureChange.beginsSyncs) {
+				announceSyncs(ctx, r, a)
+			}
+			return err
 		})
 	}
 	return c

@@ -30,6 +30,7 @@ type loopState struct {
 	// effective is the configuration under these dynamic configs.
 	effective                  *config.Config
 	defaultConfigs, ownConfigs map[string]string
+	syncsByDefault             bool
 	// turn numbers the batches submitted in this epoch.
 	turn uint64
 	// inFlight holds the submitted batches in order, starting at the oldest one that prune found incomplete.
@@ -308,10 +309,10 @@ func (c *Controller) refreshConfig(always bool) {
 	l := &c.loop
 	defaults := l.img.Config(metadata.ResourceBroker, "")
 	own := l.img.Config(metadata.ResourceBroker, strconv.Itoa(int(c.opts.NodeID)))
-	if !always && maps.Equal(defaults, l.defaultConfigs) && maps.Equal(own, l.ownConfigs) {
+	if !always && maps.Equal(defaults, l.defaultConfigs) && maps.Equal(own, l.ownConfigs) && l.img.SyncsByDefault() == l.syncsByDefault {
 		return
 	}
-	l.defaultConfigs, l.ownConfigs = defaults, own
+	l.defaultConfigs, l.ownConfigs, l.syncsByDefault = defaults, own, l.img.SyncsByDefault()
 	next, problems := settings.ResolveWith(c.opts.Config, l.img, own)
 	for _, p := range problems {
 		c.log.Warn("a dynamic config is not used", zap.String("key", p.Key), zap.String("because", p.Reason))

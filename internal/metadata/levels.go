@@ -84,6 +84,8 @@ const (
 	LevelDemotion int16 = 7
 	// LevelRemovalRequests adds to a permit the offsets below which clients have asked for the removal of tombstones.
 	LevelRemovalRequests int16 = 9
+	// LevelSyncedByDefault syncs every record unless somebody has opted out, and lets the journal use its second format.
+	LevelSyncedByDefault int16 = 9
 	// LatestLevel is the highest level that this binary supports.
 	LatestLevel int16 = 9
 )
@@ -101,6 +103,11 @@ func (img *Image) RequireLevel(level int16, what string) error {
 // AllowsJournals reports whether every program that may open the brokers' log directories next would replay a journal.
 func (img *Image) AllowsJournals() bool {
 	return !img.underKRaft && img.Feature(FeatureKbrokerVersion) >= LevelJournal
+}
+
+// SyncsByDefault reports whether a topic without flush settings syncs every record.
+func (img *Image) SyncsByDefault() bool {
+	return !img.underKRaft && img.Feature(FeatureKbrokerVersion) >= LevelSyncedByDefault
 }
 
 // UsesSyncMarkers reports whether a broker may run release 0.5.0, which syncs a transaction only at a sync marker. The coordinators then

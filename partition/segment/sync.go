@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"runtime"
 
 	"github.com/kbroker/kbroker/internal/base/vfs"
 )
@@ -56,7 +55,7 @@ func (f *Folder) PrepareSync(path string) error {
 	if err != nil {
 		return err
 	}
-	if runtime.GOOS == "linux" && file.OSFile() != nil { // elsewhere this would be a second sync
+	if _, ok := vfs.VolumeOf(file); ok { // Elsewhere this would be a second sync.
 		if err = vfs.WriteOut(file); err != nil {
 			err = fmt.Errorf("%w: %w", ErrSync, err)
 		}

@@ -35,3 +35,9 @@ func (r *Slice) AppendCached(dst []byte) ([]byte, bool) {
 	}
 	return r.file.s.tail.AppendTo(dst, r.pos, r.n)
 }
+
+// CopyIfCached fills dst with the bytes of the range if they are in memory. Unlike AllowCached, it has nothing cached for its own sake.
+func (r *Slice) CopyIfCached(dst []byte) bool {
+	_, ok := r.file.s.tail.AppendTo(dst[:0], r.pos, r.n)
+	return ok
+}

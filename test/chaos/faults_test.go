@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/test/compat/kafka"
+	"github.com/kbroker/kbroker/test/internal/kit"
 	"github.com/kbroker/kbroker/test/internal/netns"
 	"github.com/kbroker/kbroker/test/internal/rig"
 )
@@ -42,7 +43,7 @@ func (c *chaos) rollingRestart(*kafka.Node) { c.RestartInTurn(c.Except(c.survivo
 
 // slowDisk makes each write and each sync of a node take 20 ms longer.
 func (c *chaos) slowDisk(n *kafka.Node) (heal func()) {
-	release, err := delayCalls(c.Ctx, n, diskCalls, 20*time.Millisecond)
+	release, err := kit.DelayCalls(c.Ctx, n, kit.DiskCalls, 20*time.Millisecond)
 	if err != nil {
 		c.T.Logf("no disk is slow: %s", err)
 		return func() {}

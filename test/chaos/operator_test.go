@@ -25,7 +25,7 @@ type mistake struct {
 
 // topicMistakes has the choices for each topic.
 var topicMistakes = map[string][]mistake{
-	"plain":            {{setting: "flush.messages=1"}, {setting: "min.insync.replicas=3"}, {setting: "segment.ms=200"}},
+	"plain":            {{setting: strings.TrimSpace(rig.Unsynced)}, {setting: "min.insync.replicas=3"}, {setting: "segment.ms=200"}},
 	"archive":          {{"cleanup.policy=compact", &rig.Policy{Compact: true}}},
 	"sized":            {{setting: "retention.bytes=-1"}},
 	"windowed":         {{setting: "cleanup.policy=delete"}, {setting: "cleanup.policy=compact"}},

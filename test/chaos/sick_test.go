@@ -40,8 +40,8 @@ type sickness struct {
 }
 
 var sicknesses = []sickness{
-	{name: "syncs-hang", begin: hangCalls(syncCalls), target: 10 * time.Second, afterElection: true},
-	{name: "writes-hang", begin: hangCalls(diskCalls), target: 10 * time.Second, afterElection: true},
+	{name: "syncs-hang", begin: hangCalls(kit.SyncCalls), target: 10 * time.Second, afterElection: true},
+	{name: "writes-hang", begin: hangCalls(kit.DiskCalls), target: 10 * time.Second, afterElection: true},
 	{name: "cut-off", begin: (*sickCluster).cutOff, target: 18 * time.Second, onKafka: true, namesItself: true},
 	{name: "rejected", begin: (*sickCluster).reject, target: 18 * time.Second, namesItself: true},
 	{name: "large-packets", begin: (*sickCluster).loseLargePackets, target: 75 * time.Second, onKafka: true},

@@ -16,6 +16,7 @@ import (
 
 	"github.com/kbroker/kbroker/test/compat/kafka"
 	"github.com/kbroker/kbroker/test/internal/apps"
+	"github.com/kbroker/kbroker/test/internal/kit"
 )
 
 // sickCluster is the cluster of one case of TestSickNode.
@@ -33,9 +34,9 @@ type sickCluster struct {
 func hangCalls(calls string) func(*sickCluster, *kafka.Node) func() {
 	return func(c *sickCluster, n *kafka.Node) func() {
 		c.Net.Need("strace")
-		release, err := delayCalls(c.T.Context(), n, calls, 10*time.Minute)
+		release, err := kit.DelayCalls(c.T.Context(), n, calls, 10*time.Minute)
 		require.NoError(c.T, err)
-		c.Await("strace to attach", func(context.Context) error { return traced(n) })
+		c.Await("strace to attach", func(context.Context) error { return kit.Traced(n) })
 		ctx, cancel := context.WithCancel(c.T.Context())
 		admin := c.Admin()
 		var creating sync.WaitGroup

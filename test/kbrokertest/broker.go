@@ -27,6 +27,7 @@ func defaults() []string {
 	settings := []string{
 		"listeners=PLAINTEXT://127.0.0.1:0", "http.listener=", "logging.level=warn",
 		"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1", "share.coordinator.state.topic.num.partitions=1",
+		"log.flush.interval.messages=9223372036854775807", // Nothing is synced here, so a journal would only cost time.
 		"group.initial.rebalance.delay.ms=0", "group.min.session.timeout.ms=100",
 		"log.initial.task.delay.ms=0", "log.retention.check.interval.ms=100", "log.cleaner.backoff.ms=100",
 		"transaction.abort.timed.out.transaction.cleanup.interval.ms=100",

@@ -47,8 +47,9 @@ func checkCompaction(t *testing.T, m *Machine) {
 
 // All nodes are killed, and one loses most of a log.
 func checkGuarantees(t *testing.T, kafka []*Machine) {
-	page, first := Open(t, "understand/guarantees.md"), kafka[0]
-	page.Run("Surviving a power failure everywhere", first)
+	first := kafka[0]
+	Open(t, "operate/syncs.md").Run("Opting out", first)
+	first.Run("kbroker topic create payments --replication-factor 3 --config min.insync.replicas=2")
 	first.Run("seq 100 | kbroker produce payments")
 	for _, m := range kafka {
 		m.Kill()
@@ -58,7 +59,7 @@ func checkGuarantees(t *testing.T, kafka []*Machine) {
 		m.Run("systemctl start kbroker")
 	}
 	first.Run("kbroker health --wait 2m")
-	require.Contains(t, page.Run("Equal replicas", first), "300 records of 1 partition compared: all replicas agree")
+	require.Contains(t, Open(t, "understand/guarantees.md").Run("Equal replicas", first), "300 records of 1 partition compared: all replicas agree")
 }
 
 func addAndRemoveABroker(t *testing.T, page *Page, first *Machine) {

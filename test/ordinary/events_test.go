@@ -94,6 +94,7 @@ var basicEvents = []event{
 	{name: "failover", before: (*day).restartInTurn, do: (*day).stopOne, explains: nodeStaysDown, withoutBucket: &nothingMore},
 	{name: "crash", do: (*day).crashOne, explains: nodeStaysDown, withoutBucket: &nothingMore},
 	{name: "crash-all", do: (*day).crashAll, explains: allNodesDown, withoutBucket: &restoreNotRuledOut, withSlowBucket: eachLogCompared},
+	{name: "slow-disks", do: (*day).useSlowDisks},
 	{name: "tier-on", do: (*day).turnTierOn, withoutBucket: &nothingMore},
 	{name: "support-bundle", do: func(d *day, _ *kafka.Node) { d.AwaitSupportBundle(nil) }},
 	{name: "source-restart", do: (*day).restartSource},

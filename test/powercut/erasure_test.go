@@ -28,7 +28,7 @@ func (c *cluster) cutAroundErasures() {
 		require.NoError(c.t, n.Configure("log.flush.offset.checkpoint.interval.ms=300", fmt.Sprint("log.index.interval.bytes=", pointIndexInterval),
 			"record.erasure.enable=true", "log.cleaner.io.max.bytes.per.second=500000"))
 	}
-	t := c.syncedTopic("points", 1)
+	t := c.newTopic("points", 1)
 	workloads := []workload{writer(t, func(t *topic) []*kgo.Record { return t.spread(10) })}
 	c.start()
 	require.NoError(c.t, t.create(c.t.Context(), nil))

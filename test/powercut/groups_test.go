@@ -40,7 +40,7 @@ func (p *position) check(ctx context.Context, cl *kgo.Client) error {
 
 // commits keeps committing for a group without members.
 func (c *cluster) commits() workload {
-	p := &position{topic: c.syncedTopic("commits", 1), group: "commits"}
+	p := &position{topic: c.newTopic("commits", 1), group: "commits"}
 	return workload{topic: p.topic, check: p.check, round: func(ctx context.Context, cl *kgo.Client) error {
 		p.sent++
 		err := retry(ctx, func() error { return kadm.NewClient(cl).CommitAllOffsets(ctx, p.group, p.topic.at(p.sent)) })
@@ -53,7 +53,7 @@ func (c *cluster) commits() workload {
 
 // memberCommits joins a new group before each cut and commits once. The two group protocols take turns.
 func (c *cluster) memberCommits() workload {
-	t, groups := c.syncedTopic("member-commits", 1), 0
+	t, groups := c.newTopic("member-commits", 1), 0
 	p := &position{topic: t}
 	return workload{topic: t, check: p.check, last: func(ctx context.Context, cl *kgo.Client) error {
 		groups++
@@ -83,7 +83,7 @@ type shareReader struct {
 
 // shareGroup needs no other check than a round, because records whose acknowledgement was lost are delivered first.
 func (c *cluster) shareGroup() workload {
-	s := &shareReader{topic: c.syncedTopic("share-group", 1), accepted: map[int64]bool{}}
+	s := &shareReader{topic: c.newTopic("share-group", 1), accepted: map[int64]bool{}}
 	return workload{topic: s.topic, round: s.round, check: s.round}
 }
 

@@ -24,7 +24,7 @@ const pointIndexInterval = 100
 func (c *cluster) cutWhilePointsAdvance() {
 	for _, n := range c.Nodes() {
 		require.NoError(c.t, n.Configure("log.flush.offset.checkpoint.interval.ms=300", fmt.Sprint("log.index.interval.bytes=", pointIndexInterval),
-			"transaction.state.log.num.partitions=1"))
+			"transaction.state.log.num.partitions=1", "log.flush.interval.messages="+kafkasDefault))
 	}
 	t := c.newTopic("points", sharingPartitions, "internal.segment.bytes=300000")
 	c.start()

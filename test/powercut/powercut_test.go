@@ -4,7 +4,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"math"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -73,12 +72,13 @@ func TestPowerCuts(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, workspace, nodes)
 			groups := []workload{c.commits(), c.memberCommits(), c.shareGroup()}
-			c.survivePowerCuts(slices.Concat(c.recordWorkloads(), groups, c.transactionWorkloads(), c.unsyncedTransactions("flush.messages=1")))
+			c.survivePowerCuts(slices.Concat(c.recordWorkloads(), groups, c.transactionWorkloads(), c.unsyncedTransactions()))
 		})
 	}
 	t.Run("flush-interval", func(t *testing.T) {
 		t.Parallel()
 		c := newCluster(t, workspace, 1)
+		require.NoError(t, c.Nodes()[0].Configure("log.flush.interval.messages="+kafkasDefault))
 		c.survivePowerCuts(c.unsyncedTransactions("flush.ms=100"))
 	})
 	t.Run("durable-points", func(t *testing.T) {
@@ -92,7 +92,7 @@ func TestPowerCuts(t *testing.T) {
 }
 
 func (c *cluster) survivePowerCuts(workloads []workload) {
-	unsynced := &control{topic: c.newTopic("unsynced", 1, fmt.Sprint("flush.messages=", math.MaxInt64))}
+	unsynced := &control{topic: c.unsyncedTopic("unsynced", 1)}
 	workloads = append(workloads, unsynced.workload())
 	c.start()
 	c.each(workloads, "at the start", func(w workload) step { return w.topic.create })

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -21,16 +22,40 @@ const manyPartitions = 64
 
 func (c *cluster) recordWorkloads() []workload {
 	return []workload{
-		writer(c.syncedTopic("many-partitions", manyPartitions), func(t *topic) []*kgo.Record { return t.spread(1) }),
-		writer(c.syncedTopic("rolling", 2, smallSegments), func(t *topic) []*kgo.Record { return t.spread(1 + rand.N(5)) }),
-		writer(c.syncedTopic("large-and-small", 1, "segment.bytes=4000000"), largeOrSmall),
-		writer(c.syncedTopic("compacted", 1, "cleanup.policy=compact", smallSegments), updatesAndTombstones),
-		c.rollingTogether(), c.largeLast(), c.trimmed(), c.recreated(), c.deleted(),
+		writer(c.newTopic("many-partitions", manyPartitions), func(t *topic) []*kgo.Record { return t.spread(1) }),
+		writer(c.newTopic("rolling", 2, smallSegments), func(t *topic) []*kgo.Record { return t.spread(1 + rand.N(5)) }),
+		writer(c.newTopic("large-and-small", 1, "segment.bytes=4000000"), largeOrSmall),
+		writer(c.newTopic("compacted", 1, "cleanup.policy=compact", smallSegments), updatesAndTombstones),
+		c.rollingTogether(), c.largeLast(), c.trimmed(), c.recreated(), c.deleted(), c.readAfterAcksOne(),
 	}
 }
 
 func writer(t *topic, next func(*topic) []*kgo.Record) workload {
 	return workload{topic: t, check: t.check, round: func(ctx context.Context, cl *kgo.Client) error { return t.write(ctx, cl, next(t)...) }}
+}
+
+// readAfterAcksOne writes with acks=1, which promises nothing. What a consumer has got of those records must stay all the same.
+func (c *cluster) readAfterAcksOne() workload {
+	t := c.newTopic("read", 1)
+	l := &t.ledgers[0]
+	round := func(ctx context.Context, cl *kgo.Client) error {
+		r := t.newRecord(0, smallValue)
+		l.unanswered[entryOf(r.Key, r.Value)] = true
+		if err := cl.ProduceSync(ctx, r).FirstErr(); err != nil {
+			return err
+		}
+		for l.end <= r.Offset {
+			fetches := cl.PollFetches(ctx)
+			unread := slices.DeleteFunc(fetches.Records(), func(r *kgo.Record) bool { return r.Offset < l.end })
+			if err := cmp.Or(fetches.Err(), t.promise(unread...)); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	check := func(ctx context.Context, _ *kgo.Client) error { return t.check(ctx, c.connect(ctx)) }
+	return workload{topic: t, round: round, check: check,
+		options: []kgo.Opt{kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite(), kgo.ConsumeTopics(t.name)}}
 }
 
 // largeOrSmall mixes sizes from 200 bytes to 400 KB in one log, because they take different ways to the disk.
@@ -63,7 +88,7 @@ func fillEach(t *topic) (records []*kgo.Record) {
 // rollingTogether rolls all its partitions in every second round. The rounds between go through the journal.
 func (c *cluster) rollingTogether() workload {
 	rounds := 0
-	w := writer(c.syncedTopic("rolling-together", sharingPartitions, smallSegments), func(t *topic) []*kgo.Record {
+	w := writer(c.newTopic("rolling-together", sharingPartitions, smallSegments), func(t *topic) []*kgo.Record {
 		if rounds++; rounds%2 == 0 {
 			return t.spread(1)
 		}
@@ -77,7 +102,7 @@ func (c *cluster) rollingTogether() workload {
 // largeLast ends one partition with a large batch after a small one, and another the other way round.
 func (c *cluster) largeLast() workload {
 	const largeValue = 300_000
-	t := c.syncedTopic("large-last", 2)
+	t := c.newTopic("large-last", 2)
 	return workload{topic: t, check: t.check, last: func(ctx context.Context, cl *kgo.Client) error {
 		return cmp.Or(
 			t.write(ctx, cl, t.newRecord(0, smallValue), t.newRecord(1, largeValue)),
@@ -87,7 +112,7 @@ func (c *cluster) largeLast() workload {
 
 // trimmed keeps deleting all but its last records.
 func (c *cluster) trimmed() workload {
-	t := c.syncedTopic("trimmed", 1, smallSegments)
+	t := c.newTopic("trimmed", 1, smallSegments)
 	l, deletedBelow := &t.ledgers[0], int64(0)
 	round := func(ctx context.Context, cl *kgo.Client) error {
 		if err := t.write(ctx, cl, t.spread(10)...); err != nil {
@@ -130,7 +155,7 @@ func (t *topic) writeAndDelete(ctx context.Context, cl *kgo.Client) error {
 
 // recreated leaves one partition of the new topic empty and one short, so the old batches would fit behind their ends.
 func (c *cluster) recreated() workload {
-	t := c.syncedTopic("recreated", 2)
+	t := c.newTopic("recreated", 2)
 	return workload{topic: t, check: t.check, last: func(ctx context.Context, cl *kgo.Client) error {
 		return cmp.Or(t.writeAndDelete(ctx, cl), t.create(ctx, cl), t.write(ctx, c.connect(ctx), t.newRecord(0, smallValue)))
 	}}
@@ -138,7 +163,7 @@ func (c *cluster) recreated() workload {
 
 // deleted creates its topic again only after the cut, which fails if the old one is back.
 func (c *cluster) deleted() workload {
-	t := c.syncedTopic("deleted", 1)
+	t := c.newTopic("deleted", 1)
 	return workload{topic: t, last: t.writeAndDelete, check: t.create}
 }
 

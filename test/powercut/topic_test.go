@@ -38,8 +38,11 @@ func (c *cluster) newTopic(name string, partitions int, configs ...string) *topi
 	return t
 }
 
-func (c *cluster) syncedTopic(name string, partitions int, configs ...string) *topic {
-	return c.newTopic(name, partitions, append(configs, "flush.messages=1")...)
+// kafkasDefault is the value of flush.messages that opts out of syncs.
+const kafkasDefault = "9223372036854775807"
+
+func (c *cluster) unsyncedTopic(name string, partitions int, configs ...string) *topic {
+	return c.newTopic(name, partitions, append(configs, "flush.messages="+kafkasDefault)...)
 }
 
 // create returns once every node serves the new topic.

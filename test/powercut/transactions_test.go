@@ -42,7 +42,7 @@ func transactional(id string, oldProtocol bool) []kgo.Opt {
 
 func (c *cluster) transactionWorkloads() (workloads []workload) {
 	add := func(name string, define func(*transactor, *workload)) {
-		t := c.syncedTopic(name, 3)
+		t := c.newTopic(name, 3)
 		x := &transactor{topic: t, position: position{topic: t, group: name}}
 		w := workload{topic: t, check: x.check, options: transactional(name, false)}
 		define(x, &w)
@@ -68,7 +68,7 @@ func (c *cluster) transactionWorkloads() (workloads []workload) {
 
 // unsyncRecords sends the records to a topic without syncs. The offset still belongs to a synced topic, and joins the transaction last.
 func (x *transactor) unsyncRecords(w *workload) {
-	x.topic = x.topic.c.newTopic(x.topic.name+"-unsynced", len(x.topic.ledgers))
+	x.topic = x.topic.c.unsyncedTopic(x.topic.name+"-unsynced", len(x.topic.ledgers))
 	w.prepare = x.topic.create
 }
 

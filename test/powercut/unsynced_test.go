@@ -14,10 +14,10 @@ import (
 	"github.com/kbroker/kbroker/test/internal/kit"
 )
 
-// unsyncedTransactions returns workloads whose transactions write to topics without flush settings, beside topics with that setting.
-func (c *cluster) unsyncedTransactions(setting string) (workloads []workload) {
+// unsyncedTransactions returns workloads whose transactions write to topics that have opted out, beside topics with these settings.
+func (c *cluster) unsyncedTransactions(settings ...string) (workloads []workload) {
 	for prefix, oldProtocol := range map[string]bool{"": false, "old-": true} {
-		workloads = append(workloads, c.exactlyOnceCopy(prefix+"copy", oldProtocol), c.overlapping(prefix+"overlapping", setting, oldProtocol))
+		workloads = append(workloads, c.exactlyOnceCopy(prefix+"copy", oldProtocol), c.overlapping(prefix+"overlapping", settings, oldProtocol))
 	}
 	return workloads
 }
@@ -25,7 +25,7 @@ func (c *cluster) unsyncedTransactions(setting string) (workloads []workload) {
 // copiesPerCut bounds the input that a copier takes between two cuts.
 const copiesPerCut = 150
 
-// copier is an exactly-once job between two topics without flush settings. It copies one record in each transaction.
+// copier is an exactly-once job between two topics that have opted out. It copies one record in each transaction.
 type copier struct {
 	transactor
 	// resumed is the group's offset after the last cut.
@@ -33,7 +33,7 @@ type copier struct {
 }
 
 func (c *cluster) exactlyOnceCopy(name string, oldProtocol bool) workload {
-	in, out := c.newTopic(name, 1), c.newTopic(name+"-output", 1)
+	in, out := c.unsyncedTopic(name, 1), c.unsyncedTopic(name+"-output", 1)
 	x := &copier{transactor: transactor{topic: out, position: position{topic: in, group: name}, oldProtocol: oldProtocol}}
 	return workload{topic: in, options: transactional(name, oldProtocol), prepare: inOrder(out.create, x.writeInput), round: x.copyNext, check: x.compare}
 }
@@ -95,8 +95,8 @@ func (t *topic) entries(ctx context.Context, cl *kgo.Client, node int32) (all []
 
 // overlapping commits a transaction over both kinds of topics while another is open in the unsynced one. If the cut took only the
 // marker of the outer transaction, that would hide the inner one's records there.
-func (c *cluster) overlapping(name, setting string, oldProtocol bool) workload {
-	synced, unsynced := c.newTopic(name, 1, setting), c.newTopic(name+"-unsynced", 1)
+func (c *cluster) overlapping(name string, settings []string, oldProtocol bool) workload {
+	synced, unsynced := c.newTopic(name, 1, settings...), c.unsyncedTopic(name+"-unsynced", 1)
 	ids := []string{name + "-inner", name + "-outer"}
 	begin := func(ctx context.Context, id string, records ...*kgo.Record) (*kgo.Client, error) {
 		cl := c.connect(ctx, transactional(id, oldProtocol)...)

@@ -40,6 +40,8 @@ type scenario struct {
 	wholeNodes *wholenode.Drill
 	// nodes is the size of a drill's cluster.
 	nodes int
+	// syncsByDefault is set unless the cluster opts out of syncs.
+	syncsByDefault bool
 	// settings replace those that all nodes have.
 	settings []string
 }
@@ -71,7 +73,9 @@ func scenarioOf(seed uint64) scenario {
 	}
 	if seed >= firstSyncedSeed {
 		all := syncedScenarios()
-		return all[(seed-firstSyncedSeed)%uint64(len(all))]
+		s := all[(seed-firstSyncedSeed)%uint64(len(all))]
+		s.syncsByDefault = (seed-firstSyncedSeed)/uint64(len(all))%2 == 0
+		return s
 	}
 	if seed >= firstTierSeed {
 		all := tierScenarios()
@@ -133,6 +137,9 @@ func (w *world) drawSettings() []string {
 		settings = slices.DeleteFunc(settings, func(s string) bool { return strings.HasPrefix(s, "compaction.coordination.") })
 	} else if w.scenario.rebuilds {
 		settings = append(settings, "compaction.coordination.replica.timeout.ms=2000")
+	}
+	if !w.scenario.syncsByDefault {
+		settings = append(settings, "log.flush.interval.messages="+kafkasDefault)
 	}
 	if w.scenario.damaging { // a released replica may be the only intact one
 		settings = append(settings, "compaction.coordination.replica.timeout.ms=-1")

@@ -14,9 +14,14 @@ import (
 	"github.com/kbroker/kbroker/internal/storage/journal"
 )
 
-// firstSyncedSeed is where the seeds begin whose clients set flush.messages=1 on their topics. Nobody sets it on the coordinators'
-// topics. Any number of nodes may lose power together, and that excuses no loss.
+// firstSyncedSeed is where the seeds begin whose topics sync. Any number of nodes may lose power together, and that excuses no loss.
+// Every second run of a scenario has no flush setting at all. In the others the cluster has opted out, and the clients set
+// flush.messages=1 on their topics, but nobody does on those of the coordinators.
 const firstSyncedSeed = 3_000_000
+
+// kafkasDefault is the value of flush.messages that opts out of syncs. All other scenarios do that, because syncs would hide what
+// replication alone has to survive.
+const kafkasDefault = "9223372036854775807"
 
 func syncedScenarios() []scenario {
 	all := append([]scenario{
@@ -51,7 +56,9 @@ func weakenSyncs(w *world) {
 
 func (w *world) configureSyncs(t *kmsg.CreateTopicsRequestTopic) {
 	switch {
-	case !w.scenario.synced || t.Topic == w.unsyncedTopic:
+	case w.scenario.syncsByDefault && t.Topic == w.unsyncedTopic:
+		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: "flush.messages", Value: new(kafkasDefault)})
+	case !w.scenario.synced || t.Topic == w.unsyncedTopic || w.scenario.syncsByDefault:
 	case w.timedSyncs:
 		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: "flush.ms", Value: new("3600000")})
 	default:

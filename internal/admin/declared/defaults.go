@@ -63,7 +63,7 @@ func readDefault(ctx context.Context, a *admin.Client, brokers kadm.BrokerDetail
 // because Kafka calls retention.ms a default even if it comes from log.retention.hours in the broker's file.
 func differsFromBuiltIn(entry admin.ConfigEntry) bool {
 	key := config.LookupKey(kmsg.ConfigResourceTypeTopic, entry.Name)
-	if key == nil {
+	if key == nil || key.Name == "flush.messages" { // Its default differs between clusters, and Kafka's own would opt out of syncs.
 		return entry.Source != kmsg.ConfigSourceDefaultConfig
 	}
 	return key.Acts && normalized(entry.Name, *entry.Value) != normalized(entry.Name, admin.OrEmpty(key.Default))

@@ -14,11 +14,12 @@ var config = []entry{
 	},
 	{
 		Code: "flush-interval-costly",
-		Meaning: "A broker has `log.flush.interval.ms`, or `log.flush.interval.messages` above 1. However high the value is, every " +
+		Meaning: "A broker that does not sync every write has `log.flush.interval.ms`, or `log.flush.interval.messages` above 1. " +
+			"However high the value is, every " +
 			"transactional write then waits for the disk, which it does not in Apache Kafka.",
 		Remedy: "If replication is protection enough, remove the property from all brokers. If you need the limit, set `flush.ms` or " +
 			"`flush.messages` on the topics instead, which ends the warning but costs as much.",
-		Page: "internals/journal.md#transactions-and-offsets",
+		Page: "operate/syncs.md#clusters-with-both-kinds-of-topics",
 	},
 	{
 		Code:    "retention-defaults-differ",

@@ -96,6 +96,12 @@ var disks = []entry{
 		Page:    "operate/disks.md#damaged-files",
 	},
 	{
+		Code:    "syncs-limit-producers",
+		Meaning: "For most of a minute, a producer had as much in flight as it may, and waited for the disk's syncs. Nothing is wrong with the records.",
+		Remedy:  "If the producer has to be faster, raise its `batch.size`, give its topic more partitions, or use a disk with faster syncs.",
+		Page:    "operate/syncs.md#if-producers-are-too-slow",
+	},
+	{
 		Code:    "damaged-files-at-start",
 		Meaning: "A node found a checkpoint, its journal or another small file damaged when it started.",
 		Remedy:  "Check the disk, and run `kbroker audit` if the message asks for it. The warning ends after a day.",

@@ -42,7 +42,7 @@ var namesByCode = []struct {
 	{ExistingTopics, `compaction-failing disk-full disk-not-responding disk-read-only disk-slow election-waiting leader-lacks-records
 		limit-almost-reached log-move-waiting mirror-behind mirror-diverged mirror-fill-blocked mirror-resume-unfinished
 		mirror-source-damaged mirror-topic-missing mirror-unsupported node-starting reader-tracking-incomplete records-damaged
-		records-unrecoverable replica-cannot-open replica-fetch-failing replica-offline replica-preparing tier-ahead-of-log
+		records-unrecoverable replica-cannot-open replica-fetch-failing replica-offline replica-preparing syncs-limit-producers tier-ahead-of-log
 		tier-comparison-waiting tier-conflict tier-download-failing tier-objects-damaged tier-upload-failing tombstones-wait-for-replica`},
 	{ExistingTopics | QuotedGroup, "tombstones-missed"},
 	{ExistingTopics, "transaction-hanging"},

@@ -34,6 +34,8 @@ func (f osFile) Size() (int64, error) {
 
 func (f osFile) Sync() error { return datasync(f.File) }
 
+func (f osFile) DropCache(off, n int64) error { return dropCache(f.File, off, n) }
+
 // Open implements FS.
 func (OS) Open(name string, flag int, perm fs.FileMode) (File, error) {
 	f, err := openFile(name, flag, perm)

@@ -24,6 +24,13 @@ func deallocate(f *os.File) {
 	}
 }
 
+func dropCache(f *os.File, off, n int64) error {
+	if err := writeBack(f, off, n); err != nil && !errors.Is(err, errors.ErrUnsupported) { // Dirty pages would stay.
+		return err
+	}
+	return os.NewSyscallError("fadvise", unix.Fadvise(int(f.Fd()), off, n, unix.FADV_DONTNEED))
+}
+
 func onExt4(f *os.File) bool {
 	var volume unix.Statfs_t
 	return unix.Fstatfs(int(f.Fd()), &volume) == nil && volume.Type == unix.EXT4_SUPER_MAGIC

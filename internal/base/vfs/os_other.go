@@ -8,6 +8,8 @@ func allocate(*os.File, int64, int64) {}
 
 func deallocate(*os.File) {}
 
+func dropCache(*os.File, int64, int64) error { return nil }
+
 func lockFile(f *os.File) error { return flock(f) }
 
 func openFile(name string, flag int, perm os.FileMode) (*os.File, error) {

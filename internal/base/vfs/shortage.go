@@ -34,10 +34,10 @@ func Allocate(f File, size int64) error {
 }
 
 // WriteOut hands all of a file to the disk and waits for that. It reports a failed write as Sync would, and is cheaper
-// where the system allows, because it need not make the file durable.
+// on a Volume, because it need not make the file durable. Other file systems may ignore the cheaper call, as overlayfs does.
 func WriteOut(f File) error {
-	if raw := f.OSFile(); raw != nil {
-		if err := writeBack(raw, 0, 0); !errors.Is(err, errors.ErrUnsupported) { // a length of 0 is the whole file
+	if _, ok := VolumeOf(f); ok {
+		if err := writeBack(f.OSFile(), 0, 0); !errors.Is(err, errors.ErrUnsupported) { // a length of 0 is the whole file
 			return err
 		}
 	}

@@ -61,10 +61,17 @@ type File interface {
 	Truncate(size int64) error
 	// Sync makes content and length durable (fdatasync where the system has it).
 	Sync() error
+	// DropCache makes the system forget what it has cached of n bytes, or of all from off on if n is 0. It writes dirty pages first,
+	// so only those are lost whose write has failed. They must go before they are written again: ext4 would otherwise report a
+	// successful sync, and still read zeros from the disk later. The range should be aligned to CacheUnit.
+	DropCache(off, n int64) error
 	// OSFile returns the file behind, for sendfile; nil when there is none. The caller must not close it nor move its
 	// position.
 	OSFile() *os.File
 }
+
+// CacheUnit is the largest piece in which Linux usually caches a file. It keeps a piece that File.DropCache covers only in part.
+const CacheUnit = 2 << 20
 
 // IsReadError reports whether the device has failed a read of a file. Unlike a failed write, that leaves the file as it was.
 func IsReadError(err error) bool {

@@ -15,3 +15,9 @@ func (Volume) Holds(File) bool { return false }
 
 // Sync fails.
 func (Volume) Sync() error { return errors.ErrUnsupported }
+
+// InMemory reports false.
+func InMemory(File) bool { return false }
+
+// UnsafeOptions finds none.
+func (Volume) UnsafeOptions() []string { return nil }

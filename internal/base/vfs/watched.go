@@ -193,6 +193,10 @@ func (f *watchedFile) Truncate(size int64) error { return f.w.end(f.w.begin(), f
 
 func (f *watchedFile) Sync() error { return f.w.endSync(f.w.begin(), f.File.Sync()) }
 
+func (f *watchedFile) DropCache(off, n int64) error {
+	return f.w.endSync(f.w.begin(), f.File.DropCache(off, n))
+}
+
 // writeBackPiece writes a piece of f to the disk. If f is watched, that counts as a sync: a disk that takes piece after
 // piece does not hang, however long other syncs wait behind them.
 func writeBackPiece(f File, from int64) error {

@@ -16,7 +16,7 @@ func (s *Store) Bypassed(cause journal.Bypass) (alone, shared int64) {
 
 // noteBypass records why the next flush is needed. That flush also lets the log join the journal.
 func (l *Log) noteBypass(cause journal.Bypass) {
-	if !l.s.journals.Load() {
+	if !l.hasJournal() {
 		cause = journal.Unavailable
 	}
 	l.sync.bypass.Store(int32(cause))

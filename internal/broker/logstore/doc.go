@@ -26,7 +26,7 @@
 //	logstore.L8  Whatever has failed for such a reason is tried again: logs (reopen.go), checkpoints, moves and removals.
 //	logstore.L9  While a directory is full, retention and removals do not wait for their intervals (space.go).
 //	logstore.L10 No new log gets the name of a deleted one while a file operation of that can still arrive (delete.go).
-//	logstore.L11 A journal file is removed only when each of its logs has synced those bytes, has had them replayed, or is given up. A log is
+//	logstore.L11 A journal file is removed or reused only when each of its logs has synced those bytes, has had them replayed, or is given up. A log is
 //	    recovered only after its entries were replayed, at a start and when it is reopened.
 //	logstore.L12 Synced logs that roll or join the journal together share two syncs of their volume. If those take long, the logs are also
 //	    synced one by one, so no write depends on how much other topics have left unsynced (joiner.go).

@@ -24,13 +24,19 @@ type flusher struct {
 	times prometheus.Observer
 }
 
-// flushersPerDir is the number of logs of a directory that are synced at a time. Several syncs take a disk little longer than one.
-const flushersPerDir = 8
+const (
+	// flushersPerDir is the number of logs of a directory that background work syncs at a time. Several syncs take a disk little longer
+	// than one.
+	flushersPerDir = 8
+	// awaitedFlushersPerDir is that number for the flusher. Large writes wait for it, and syncs that run together share one commit of
+	// the file system.
+	awaitedFlushersPerDir = 64
+)
 
 func newFlusher(name string, loops *loop.Group) *flusher {
 	f := &flusher{}
 	f.WorkQueue = loop.NewWorkQueue(loops, loop.WorkOptions[*Log]{
-		Name: name, Workers: func() int { return loops.Parallelism(flushersPerDir) },
+		Name: name, Workers: func() int { return loops.Parallelism(awaitedFlushersPerDir) },
 		Drain: true, // waiters are owed an answer
 		Run: func(ctx context.Context, l *Log) {
 			f.writeBack(ctx, l)
@@ -45,7 +51,7 @@ func newFlusher(name string, loops *loop.Group) *flusher {
 // requested, so the unsynced data cannot pile up.
 func (f *flusher) writeBack(ctx context.Context, l *Log) {
 	o, cfg := &l.s.o, l.Partition().Config()
-	awaited := cfg.FlushMessages != math.MaxInt64 || cfg.FlushInterval != math.MaxInt64 || l.sync.wanted.Load()
+	awaited := cfg.SyncsByCount() || cfg.FlushInterval != math.MaxInt64 || l.sync.wanted.Load()
 	if awaited || !o.Background.Holding(time.Now()) || f.pacing.Swap(true) {
 		return
 	}

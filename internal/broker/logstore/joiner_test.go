@@ -65,7 +65,7 @@ func withVolume(t *testing.T, count int32, test func(t *testing.T, f *fixture, v
 			numbers = append(numbers, i)
 		}
 		logs := f.open(numbers...)
-		f.EnableJournals()
+		f.EnableJournals(journal.Stamped)
 		test(t, f, v, logs)
 	})
 }

@@ -20,6 +20,9 @@ const (
 	// A journal file is sealed at this size or age. A checkpoint then syncs the logs that it covers, and removes it.
 	journalFileBytes = 256 << 20
 	journalFileAge   = 30 * time.Second
+	// Where a checkpoint has to sync each log by itself, the age is agePerLog for each of them, between journalFileAge and longestFileAge.
+	agePerLog      = 2 * time.Second
+	longestFileAge = 10 * time.Minute
 	// hurriedFileAge applies while somebody waits for an erasure.
 	hurriedFileAge = 5 * time.Second
 	// markInterval is how often a group's sync also records how far the file is synced. After idleMarkDelay that gets a sync of its own.
@@ -37,20 +40,41 @@ type dirJournal struct {
 	s                   *Store
 	d                   *dir
 	requested, sealHint loop.Hint
-	hurried             atomic.Bool
+	writes              gathering
+	limit               syncLimit
 
 	mu struct {
 		sync.Mutex
 		queue []*Log
 		files []*journalFile
+		// numbers is the number of the newest file.
+		numbers uint64
 	}
 }
+
+// filePhase says who uses a file of the journal.
+type filePhase uint8
+
+const (
+	writing filePhase = iota
+	// sealed files belong to the checkpoints.
+	sealed
+	// A spare is ready to be written (journalreuse.go).
+	spare
+)
 
 // journalFile is a file of the journal that may exist. dirJournal.mu guards its fields, except that logs belongs to the checkpoint
 // once the file is sealed.
 type journalFile struct {
 	journal.File
-	sealed bool
+	phase filePhase
+	// hurried is set while somebody waits for an erasure.
+	hurried atomic.Bool
+	// reusable is the length with which a sealed file can become the spare, or 0. out is the writer of a spare.
+	reusable int64
+	out      *journal.Writer
+	// previous is the use before this one, or nil for a new file.
+	previous *journalFile
 	// has is set for the logs with entries in the file, and logs lists those that may still need them.
 	has  map[*Log]bool
 	logs []*Log
@@ -80,15 +104,19 @@ func (j *dirJournal) filesWith(holds func(*journalFile) bool) []*journalFile {
 type journalWriter struct {
 	*dirJournal
 	// file and out are nil while no file is being written.
-	file              *journalFile
-	out               *journal.Writer
-	files             uint64
+	file *journalFile
+	out  *journal.Writer
+	// format is that of the open file, or of the next. volumeSyncs is set if its checkpoint can sync the whole volume.
+	format            journal.Format
+	volumeSyncs       bool
 	created, resumeAt time.Time
 	// written is when the last group was synced, and marked when the last mark was written.
 	written, marked time.Time
 
 	group   journal.Group
 	entries []journalEntry
+	// limited is a log of the group whose producer waits for the disk, or nil.
+	limited *Log
 }
 
 type journalEntry struct {
@@ -100,17 +128,21 @@ type journalEntry struct {
 	}
 }
 
-// writeLoop never waits for more requests. Those that arrive during a sync form the next group, so a slower disk forms larger ones.
+// writeLoop forms the next group from the requests that arrive during a sync and right after it, so a slower disk forms larger ones.
 func (j *dirJournal) writeLoop(ctx context.Context) {
 	w := &journalWriter{dirJournal: j}
 	defer w.seal()
 	var queue []*Log
 	for wait := loop.Forever; j.s.o.Loops.Sleep(ctx, wait, j.requested); {
+		j.writes.await(ctx, j.s.o.Loops, j.requested)
 		j.mu.Lock()
 		queue, j.mu.queue = j.mu.queue, queue[:0]
 		j.mu.Unlock()
+		if w.out == nil && j.s.stampedJournals.Load() {
+			w.format = journal.Stamped
+		}
 		for _, l := range queue {
-			if w.add(l); w.group.Full() {
+			if w.add(l); w.group.Full(w.format) {
 				w.commit()
 			}
 		}
@@ -126,7 +158,7 @@ func (w *journalWriter) maintainFile() time.Duration {
 		return loop.Forever
 	}
 	untilSeal, untilMark := w.fileAge()-time.Since(w.created), idleMarkDelay-time.Since(w.written)
-	seal := untilSeal <= 0 || w.out.Size() >= w.fileLimit()
+	seal := untilSeal <= 0 || w.out.Used() >= w.fileLimit()
 	if w.out.Unmarked() {
 		if !seal && untilMark > 0 {
 			return min(untilSeal, untilMark)
@@ -148,14 +180,21 @@ func (w *journalWriter) fail(err error) {
 	w.s.rare.Warn("the journal cannot be written, so partitions are synced one by one, which is slower",
 		zap.String("dir", w.d.Path()), zap.Error(err))
 	w.resumeAt = time.Now().Add(journalRetry)
+	if w.out != nil { // Without its writer, the file is not reused.
+		w.out.Close()
+		w.out = nil
+	}
 	w.seal()
 }
 
 func (w *journalWriter) fileAge() time.Duration {
-	if w.hurried.Load() {
+	switch {
+	case w.file.isHurried():
 		return hurriedFileAge
+	case w.volumeSyncs:
+		return journalFileAge
 	}
-	return journalFileAge
+	return min(max(journalFileAge, time.Duration(len(w.file.logs))*agePerLog), longestFileAge)
 }
 
 // fileLimit leaves most of the free space to the logs.
@@ -178,6 +217,9 @@ func (w *journalWriter) add(l *Log) {
 		l.reportSync(nil)
 	case ok && state.dir == w.d && w.group.Add(tail.Range, tail.Read) == nil:
 		w.entries = append(w.entries, journalEntry{l, tail})
+		if w.limited == nil && hasFullWindow(w.group.Last(tail.Len)) {
+			w.limited = l
+		}
 	default:
 		l.bypassJournal(journal.Unavailable)
 	}
@@ -203,7 +245,7 @@ func (w *journalWriter) commit() {
 		}
 	}
 	w.group.Reset()
-	w.entries = slices.Delete(w.entries, 0, len(w.entries))
+	w.entries, w.limited = slices.Delete(w.entries, 0, len(w.entries)), nil
 }
 
 var errNoJournal = errors.New("the journal cannot take this group")
@@ -238,8 +280,12 @@ func (w *journalWriter) write() error {
 			return err
 		}
 	}
+	began = time.Now() // The creation of a file says nothing of the next sync.
 	err := w.out.Append(&w.group)
 	w.written = time.Now()
+	if w.writes.synced(w.written.Sub(began)); w.limited != nil {
+		w.limit.observe(w.limited.name.Topic, began, w.written)
+	}
 	return err
 }
 
@@ -248,18 +294,22 @@ func (w *journalWriter) begin(now time.Time) (err error) {
 		return errNoJournal
 	}
 	w.mu.Lock()
-	if len(w.mu.files) < journalFiles {
-		w.files++
-		w.file = &journalFile{File: journal.NewFile(w.d.FS(), w.d.Path(), w.files), has: map[*Log]bool{}}
+	if w.file = w.firstLocked(spare); w.file != nil {
+		w.out, w.file.out, w.file.phase = w.file.out, nil, writing
+	} else if len(w.mu.files) < journalFiles {
+		w.mu.numbers++
+		w.file = &journalFile{File: journal.NewFile(w.d.FS(), w.d.Path(), w.mu.numbers, w.format), has: map[*Log]bool{}}
 		w.mu.files = append(w.mu.files, w.file)
 	}
 	w.mu.Unlock()
 	if w.file == nil {
 		return errNoJournal
 	}
-	w.created = now
-	w.hurried.Store(false)
-	w.out, err = w.file.Create()
+	v, release := w.s.openVolume(w.d)
+	release()
+	if w.created, w.volumeSyncs = now, v != nil; w.out == nil {
+		w.out, err = w.file.Create()
+	}
 	return err
 }
 
@@ -268,11 +318,13 @@ func (w *journalWriter) seal() {
 	if w.file == nil {
 		return
 	}
+	reusable := int64(0)
 	if w.out != nil {
+		reusable = w.out.Reusable()
 		w.out.Close()
 	}
 	w.mu.Lock()
-	w.file.sealed = true
+	w.file.phase, w.file.reusable = sealed, reusable
 	w.mu.Unlock()
 	w.file, w.out, w.group = nil, nil, journal.Group{}
 	w.sealHint.Wake()

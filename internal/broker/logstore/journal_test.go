@@ -30,7 +30,7 @@ import (
 
 // join lets logs use the journal.
 func (f *fixture) join(logs ...*Log) []*Log {
-	f.EnableJournals()
+	f.EnableJournals(journal.Stamped)
 	for _, l := range logs {
 		l.RequestSync()
 	}

@@ -13,24 +13,25 @@ import (
 	"github.com/kbroker/kbroker/partition"
 )
 
-// checkpointLoop removes sealed journal files.
+// checkpointLoop removes or reuses sealed journal files.
 func (j *dirJournal) checkpointLoop(ctx context.Context) {
 	for wait := loop.Forever; j.s.o.Loops.Sleep(ctx, wait, j.sealHint) && !j.d.offline(); {
 		wait = loop.Forever
-		for _, f := range j.filesWith(func(f *journalFile) bool { return f.sealed }) {
+		for _, f := range j.filesWith(func(f *journalFile) bool { return f.phase == sealed }) {
 			err := j.checkpoint(ctx, f)
 			j.mu.Lock()
 			if f.stuck = err; err == nil {
-				j.mu.files = slices.DeleteFunc(j.mu.files, func(other *journalFile) bool { return other == f })
+				j.forgetLocked(f)
 			} else {
 				wait = journalRetry
 			}
 			j.mu.Unlock()
 		}
+		j.releaseSpare()
 	}
 }
 
-// checkpoint makes the entries of a sealed file durable in their segments, and then removes it (logstore.L11). It syncs only a few logs
+// checkpoint makes the entries of a sealed file durable in their segments, and then gives it up (logstore.L11). It syncs only a few logs
 // at a time, because acknowledgements wait for the same disk. After a failure f.logs has those that are left.
 func (j *dirJournal) checkpoint(ctx context.Context, f *journalFile) (failure error) {
 	var left []*Log
@@ -49,7 +50,7 @@ func (j *dirJournal) checkpoint(ctx context.Context, f *journalFile) (failure er
 			}
 		}
 	}
-	if f.logs = left; failure != nil {
+	if f.logs = left; failure != nil || j.reuse(f) {
 		return failure
 	}
 	return journal.Remove(f.File)
@@ -103,6 +104,7 @@ func namesOf(files []*journalFile) (names []journal.File) {
 
 // close removes the journal after the loops have ended and the logs are closed. Those that have failed to close get their entries first.
 func (j *dirJournal) close(failed []*Log) error {
+	j.releaseSpare()
 	files := namesOf(j.mu.files)
 	if len(files) == 0 || j.d.offline() {
 		return nil
@@ -117,8 +119,9 @@ func (j *dirJournal) close(failed []*Log) error {
 	return journal.Remove(files...)
 }
 
-// problems names the files that cannot be removed.
-func (j *dirJournal) problems(nodeID int32) (problems []model.Problem) {
+// problems names the files that cannot be removed, and the producers that wait for the disk.
+func (j *dirJournal) problems(nodeID int32) []model.Problem {
+	problems := j.limit.problems(nodeID, j.d.Path())
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for _, f := range j.mu.files {

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/kbroker/kbroker/internal/base/copies"
@@ -99,33 +100,35 @@ func leftoverFile(path, stem string, info fs.FileInfo) copies.Leftover {
 // leftoversInJournals searches all directories, because the log may have moved.
 func (l *Log) leftoversInJournals(hurry bool) (found []copies.Leftover) {
 	for _, d := range l.s.dirs {
-		for _, f := range d.journal.filesWith(func(f *journalFile) bool { return f.has[l] }) {
-			if found = append(found, copies.Leftover{ID: f.Path(), Obstacle: f.obstacle()}); hurry {
-				d.journal.hurried.Store(true)
-				d.journal.requested.Wake()
+		d.journal.mu.Lock()
+		for _, f := range slices.DeleteFunc(d.journal.usesLocked(), func(f *journalFile) bool { return !f.has[l] }) {
+			if found = append(found, copies.Leftover{ID: f.Path(), Obstacle: d.journal.obstacle()}); hurry {
+				d.journal.hurry(f)
 			}
 		}
+		d.journal.mu.Unlock()
 	}
 	return found
 }
 
-// looseCopies lists the files that have entries of logs which were given up.
+// looseCopies lists the files that have entries of logs which were given up. Nobody else would hurry those.
 func (j *dirJournal) looseCopies() (found []copies.Loose) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	for _, f := range j.mu.files {
+	for _, f := range j.usesLocked() {
 		names, ids := map[string]bool{}, map[model.UUID]bool{}
 		for l := range f.has {
 			if l.Deleted() {
 				names[l.name.Topic], ids[l.topicID] = true, true
+				j.hurry(f)
 			}
 		}
-		found = append(found, copies.Loose{Of: func(name string, id model.UUID) bool { return names[name] || ids[id] }, Obstacle: f.obstacle()})
+		found = append(found, copies.Loose{Of: func(name string, id model.UUID) bool { return names[name] || ids[id] }, Obstacle: j.obstacle()})
 	}
 	return found
 }
 
-func (f *journalFile) obstacle() copies.Obstacle {
-	return copies.Obstacle{Kind: copies.KindFile, What: "the journal file " + f.Path() + " has recent writes",
+func (j *dirJournal) obstacle() copies.Obstacle {
+	return copies.Obstacle{Kind: copies.KindFile, What: "a file journal-*.wal in " + j.d.Path() + " has recent writes",
 		Remedy: "it goes within a minute; if it stays, see kbroker health"}
 }

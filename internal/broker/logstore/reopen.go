@@ -88,14 +88,15 @@ func (l *Log) succeed(ctx context.Context, old *Log, spec *Spec, shared *recover
 		return h, nil, err
 	}
 	_ = failed.Close() // it repeats why the log is offline
+	// The rewrite comes first, because a replay drops the pages that only the cache has.
+	if cause := failed.Err(); errors.Is(cause, segment.ErrSync) && !vfs.IsFileLimit(cause) { // mutant: no-rewrite-at-reopen
+		err = rewriteUnsynced(h.dir.FS(), failed)
+	}
 	if err := old.replayJournal(); err != nil {
 		return h, nil, fmt.Errorf("%w: %w", errNotReplayed, err)
 	}
-	failed.Abandon()
-	if cause := failed.Err(); errors.Is(cause, segment.ErrSync) && !vfs.IsFileLimit(cause) { // mutant: no-rewrite-at-reopen
-		if err := rewriteUnsynced(h.dir.FS(), failed); err != nil {
-			return h, nil, err
-		}
+	if failed.Abandon(); err != nil {
+		return h, nil, err
 	}
 	l.compacted.Store(old.CompactedOffset())
 	l.savedStart.Store(old.savedStart.Load())
@@ -186,14 +187,30 @@ func rewriteUnsynced(fsys vfs.FS, p *partition.Partition) error {
 		if err != nil {
 			return err
 		}
-		if _, err = io.Copy(io.NewOffsetWriter(f, 0), io.NewSectionReader(f, 0, s.Size())); err == nil {
-			err = f.Sync()
-		}
-		if err := errors.Join(err, f.Close()); err != nil {
+		if err := errors.Join(rewrite(f, s.Size()), f.Close()); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// rewrite reads the first bytes of a file, drops them from the page cache, and writes them again durably.
+func rewrite(f vfs.File, size int64) error {
+	const chunk = 4 * vfs.CacheUnit
+	buf := make([]byte, min(size, chunk))
+	for pos := int64(0); pos < size; pos += chunk {
+		n, err := f.ReadAt(buf[:min(chunk, size-pos)], pos)
+		if err != nil && !errors.Is(err, io.EOF) {
+			return err
+		}
+		if err := f.DropCache(pos, chunk); err != nil {
+			return err
+		}
+		if _, err := f.WriteAt(buf[:n], pos); err != nil {
+			return err
+		}
+	}
+	return f.Sync()
 }
 
 // unsyncedSegments returns the segments from the recovery point on.

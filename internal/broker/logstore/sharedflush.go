@@ -4,6 +4,8 @@ import (
 	"context"
 	"os"
 
+	"go.uber.org/zap"
+
 	"github.com/kbroker/kbroker/internal/base/vfs"
 )
 
@@ -27,6 +29,22 @@ func openVolume(d *dir) (v volume, release func()) {
 		v = found
 	}
 	return v, func() { _ = file.Close() } // it is not written
+}
+
+// inspectVolume notes what the syncs of a directory are worth.
+func (s *Store) inspectVolume(d *dir) {
+	file, err := d.FS().Open(d.Path(), os.O_RDONLY, 0)
+	if err != nil { // The scan reports it.
+		return
+	}
+	defer func() { _ = file.Close() }() // It is not written.
+	d.inMemory = vfs.InMemory(file)
+	if v, ok := vfs.VolumeOf(file); ok {
+		for _, reason := range v.UnsafeOptions() {
+			s.o.Logger.Warn("acknowledged records may not survive a power failure on this volume; use ext4 with its default options, or XFS",
+				zap.String("dir", d.Path()), zap.String("because", reason))
+		}
+	}
 }
 
 type sharedFlush interface {

@@ -67,8 +67,8 @@ type Store struct {
 	deletions sync.WaitGroup
 	// loaded is set by the first Activate: every log from before the start has been looked for.
 	loaded atomic.Bool
-	// journals is set by EnableJournals.
-	journals atomic.Bool
+	// journals and stampedJournals are set by EnableJournals.
+	journals, stampedJournals atomic.Bool
 	// whenLoaded is closed at that moment.
 	whenLoaded chan struct{}
 	// rare logs what a shortage repeats for every write or every log.
@@ -102,6 +102,8 @@ type dir struct {
 	upkeep  *loop.WorkQueue[*Log]
 	trash   trash
 	gates   readGates
+	// inMemory is set on tmpfs, where a journal would only take memory.
+	inMemory bool
 	// incoming is the size of the logs that are being copied here. Only the worker of the moves uses it.
 	incoming int64
 	// checkpointsBehind is set while the last write of some checkpoint has failed.
@@ -147,6 +149,7 @@ func New(o Options) (*Store, error) {
 			Name: "folder removal in " + d.Path(), Grain: upkeepInterval,
 			Run: func(ctx context.Context, f *pendingDelete) { s.removeFolder(ctx, d, f) },
 		})
+		s.inspectVolume(d)
 		s.dirs = append(s.dirs, d)
 	}
 	for _, step := range []func(*dir) error{s.scan, s.replayAtStart} {

@@ -3,7 +3,6 @@ package logstore
 import (
 	"context"
 	"errors"
-	"math"
 	"sync"
 	"sync/atomic"
 
@@ -16,6 +15,8 @@ import (
 type syncState struct {
 	// wanted is set once the log should use the journal, and queued while it waits for its turn there.
 	wanted, queued atomic.Bool
+	// requestedEnd is the log end at the last request, which tells a new write from a repeated request.
+	requestedEnd atomic.Int64
 	// joining is set while the log waits for a round of the joiner.
 	joining atomic.Bool
 	// bypass is the journal.Bypass for which the next flush is counted.
@@ -35,16 +36,27 @@ type syncState struct {
 }
 
 // EnableJournals lets syncs use journal files, which earlier releases and Apache Kafka would not replay.
-func (s *Store) EnableJournals() { s.journals.Store(true) }
+func (s *Store) EnableJournals(format journal.Format) {
+	s.stampedJournals.Store(format == journal.Stamped)
+	s.journals.Store(true)
+}
+
+// hasJournal reports whether the log's directory may have journal files.
+func (l *Log) hasJournal() bool { return l.s.journals.Load() && !l.dir().inMemory }
 
 // RequestSync has everything made durable that was appended to the log, in the cheapest way. Owner.Flushed follows. It does not block.
 func (l *Log) RequestSync() {
 	state := l.state.Load()
-	if _, cause := state.partition.Durability().TailOrBypass(); cause != journal.NoBypass {
+	tail, cause := state.partition.Durability().TailOrBypass()
+	if cause != journal.NoBypass {
 		l.bypassJournal(cause)
 		return
 	}
-	state.dir.journal.request(l)
+	j := state.dir.journal
+	isLast := l.sync.requestedEnd.Swap(tail.End) != tail.End && j.writes.arrive()
+	if j.request(l); isLast {
+		j.requested.Wake()
+	}
 }
 
 // bypassJournal has the log's own files synced.
@@ -60,7 +72,7 @@ func (l *Log) bypassJournal(cause journal.Bypass) {
 // usesJournal reports whether the log's writes regularly wait for the journal. Another log may have so much to write that it would
 // delay a round of the joiner.
 func (l *Log) usesJournal() bool {
-	return l.s.journals.Load() && l.Partition().Config().FlushMessages != math.MaxInt64
+	return l.hasJournal() && l.Partition().Config().SyncsByCount()
 }
 
 // returnToJournal passes a request on to the journal, and reports false if that still cannot take it.
@@ -108,7 +120,7 @@ func (l *Log) prepareSyncs() {
 // joinAndFlush is Flush for a log that may want to join the journal. If that fails, the next sync is a Flush too, and tries again.
 func (l *Log) joinAndFlush() {
 	l.countBypass(false)
-	if l.sync.wanted.Swap(false) && l.s.journals.Load() && !l.Partition().Durability().Attached() && !l.dir().Full() {
+	if l.sync.wanted.Swap(false) && l.hasJournal() && !l.Partition().Durability().Attached() && !l.dir().Full() {
 		l.HandleError(l.inPlace(func(p *partition.Partition) error { return p.Durability().Attach() }))
 	}
 	l.Flush()

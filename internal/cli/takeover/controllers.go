@@ -76,7 +76,12 @@ func approveHandover(ctx context.Context, r *command.Remote, h *admin.Handover, 
 		}
 	}
 	h.Phase = admin.PhaseApproved
-	return r.Ask(ctx, func(ctx context.Context, a *admin.Client) error { return a.ApproveHandover(ctx, true) })
+	return r.Ask(ctx, func(ctx context.Context, a *admin.Client) error {
+		if err := keepKafkasFlushes(ctx, r, a); err != nil {
+			return err
+		}
+		return a.ApproveHandover(ctx, true)
+	})
 }
 
 // requireRepaired reads every replica of the compacted topics, so --timeout does not bound it.

@@ -13,10 +13,10 @@ import (
 
 // LooseFlush explains the price of a broker's defaults for flush.messages and flush.ms, if they accept the loss of recent records. Such
 // values are often copied from a template, and cost little in Apache Kafka. Both results are empty if there is no such default, or if
-// the operator has asked for a sync of every record.
+// every record is synced anyway.
 func LooseFlush(c *config.Config) (price, remedy string) {
 	t, err := c.StoredTopic(nil)
-	if err != nil || t.FlushMessages <= 1 || t.FlushInterval <= 0 {
+	if err != nil || t.Synced || t.FlushInterval <= 0 {
 		return "", ""
 	}
 	var keys []string

@@ -17,6 +17,9 @@ func Resolve(static *config.Config, nodeID int32, img *metadata.Image) (*config.
 
 // ResolveWith is Resolve for a node whose own dynamic configs are not, or not yet, those of the image.
 func ResolveWith(static *config.Config, img *metadata.Image, own map[string]string) (*config.Config, []config.Problem) {
+	if img.SyncsByDefault() {
+		static = static.SyncingByDefault()
+	}
 	return static.WithDynamic(img.Config(metadata.ResourceBroker, ""), own)
 }
 
@@ -43,7 +46,7 @@ func New(static *config.Config, nodeID int32, newest func() *metadata.Image) *Ef
 	return e
 }
 
-// Current returns the configuration in the newest image. The pointer changes only with the dynamic configs.
+// Current returns the configuration in the newest image. The pointer changes only if the images Differ.
 func (e *Effective) Current() *config.Config {
 	if last := e.last.Load(); last.image == e.newest() {
 		return last.config
@@ -64,10 +67,10 @@ func (e *Effective) At(img *metadata.Image) (*config.Config, []config.Problem) {
 	return Resolve(e.static, e.nodeID, img)
 }
 
-// Differ reports whether two images have different dynamic configs for a node.
+// Differ reports whether two images give a node different configurations.
 func Differ(nodeID int32, a, b *metadata.Image) bool {
 	differ := func(name string) bool {
 		return !maps.Equal(a.Config(metadata.ResourceBroker, name), b.Config(metadata.ResourceBroker, name))
 	}
-	return differ("") || differ(strconv.Itoa(int(nodeID)))
+	return differ("") || differ(strconv.Itoa(int(nodeID))) || a.SyncsByDefault() != b.SyncsByDefault()
 }

@@ -3,7 +3,7 @@
 // An entry is a copy of some bytes of a segment file, with their position. A replay writes them there again before the log is opened,
 // so the log's recovery finds what it would have found if the segment had been synced.
 //
-//	log directory/journal-N-SALT.wal     groups of entries; each group is one write and one sync
+//	log directory/journal-N-SALT.2.wal   groups of entries; each group is one write and one sync
 //	log directory/TOPIC-P/journal-ID.id  empty; the entries with this ID belong to this partition directory
 //
 // Invariants:
@@ -15,4 +15,6 @@
 //	journal.J3  Each group begins a new block, so a torn write cannot reach an earlier group.
 //	journal.J4  Nothing is written to a file after a failed write or sync, so only its last group can be torn.
 //	journal.J5  A mark is written after the sync of the groups that it covers, so none of those can be torn.
+//	journal.J6  A reused file has only sectors of this use, of the previous one, and zeros. It is cut to the length that the previous use has
+//	    written, so nothing is left of the use before that, which had the same salt.
 package journal

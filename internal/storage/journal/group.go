@@ -8,10 +8,10 @@ import (
 
 // docs/internals/journal.md describes the format. These sizes are in bytes.
 const (
-	// MaxEntry is the most data in one entry. For more, a sync of the segment costs less than writing it twice.
-	MaxEntry = 64 << 10
+	// MaxEntry is the most data in one entry. For more, a sync of the segment costs less than writing it twice. It lies above the
+	// five batches of 16 KiB that a Java producer has in flight for a partition.
+	MaxEntry = 128 << 10
 
-	maxGroup    = 1 << 20
 	blockSize   = 4 << 10
 	groupHeader = 20
 	entryHeader = 32
@@ -35,8 +35,10 @@ type Range struct {
 // Group collects the entries of one sync. The zero value is empty.
 type Group struct{ buf []byte }
 
-// Full reports whether another entry might not fit.
-func (g *Group) Full() bool { return len(g.buf)+entryHeader+MaxEntry >= maxGroup }
+// Full reports whether another entry might not fit, with its stamps.
+func (g *Group) Full(f Format) bool {
+	return stampedSize(len(g.buf)+entryHeader+MaxEntry+1) > f.maxGroup()
+}
 
 // Reset empties the group and keeps its memory.
 func (g *Group) Reset() { g.buf = g.buf[:0] }
@@ -59,9 +61,14 @@ func (g *Group) Add(r Range, read func(data []byte) error) error {
 	return nil
 }
 
+// Last returns the data of the entry that was added last, which has n bytes.
+func (g *Group) Last(n int) []byte { return g.buf[len(g.buf)-n:] }
+
 // finish returns the blocks of a group that has entries.
-func (g *Group) finish(salt uint64) []byte {
-	g.buf = append(g.buf, endByte)
+func (g *Group) finish(f Format, salt uint64) []byte {
+	if g.buf = append(g.buf, endByte); f == Stamped {
+		g.buf = stamp(g.buf, salt)
+	}
 	binary.BigEndian.PutUint64(g.buf, salt)
 	binary.BigEndian.PutUint32(g.buf[12:], uint32(len(g.buf)))
 	binary.BigEndian.PutUint32(g.buf[16:], ^uint32(len(g.buf))) // a damaged length would otherwise look like a torn write
@@ -74,11 +81,11 @@ func padded(n int) int { return (n + blockSize - 1) / blockSize * blockSize }
 
 // groupLength returns the length that a header states, or 0 if b begins with none. Producers do not know the salt, so the contents of
 // a record are never taken for a header.
-func groupLength(b []byte, salt uint64) int {
+func groupLength(b []byte, f Format, salt uint64) int {
 	if len(b) < groupHeader || binary.BigEndian.Uint64(b) != salt {
 		return 0
 	}
-	if n := binary.BigEndian.Uint32(b[12:]); n > groupHeader && n <= maxGroup && ^n == binary.BigEndian.Uint32(b[16:]) {
+	if n := binary.BigEndian.Uint32(b[12:]); n > groupHeader && int64(n) <= int64(f.maxGroup()) && ^n == binary.BigEndian.Uint32(b[16:]) {
 		return int(n)
 	}
 	return 0

@@ -41,15 +41,18 @@ func (f File) read(visit func(entry), afterGroup func() error) (Damage, error) {
 	if err != nil {
 		return Intact, err
 	}
-	in := bufio.NewReaderSize(io.NewSectionReader(file, firstGroup, max(0, size-firstGroup)), int(min(size+blockSize, maxGroup)))
+	in := bufio.NewReaderSize(io.NewSectionReader(file, firstGroup, max(0, size-firstGroup)), int(min(size+blockSize, int64(f.format.maxGroup()))))
 	for s.pos < size {
 		b, err := in.Peek(sectorSize)
-		n := groupLength(b, f.salt)
+		n := groupLength(b, f.format, f.salt)
 		if err == nil && n > 0 {
 			b, err = in.Peek(int(min(int64(n), size-s.pos)))
 		}
 		if err != nil && !errors.Is(err, io.EOF) {
 			return s.damage, err
+		}
+		if f.format == Stamped {
+			clearOldSectors(b, f.salt)
 		}
 		s.next(b, n)
 		if err := afterGroup(); err != nil {
@@ -66,7 +69,7 @@ func (f File) read(visit func(entry), afterGroup func() error) (Damage, error) {
 
 // beginScan compares the size of a file with its marks.
 func (f File) beginScan(file vfs.File, visit func(entry)) (s scan, size int64, err error) {
-	s = scan{visit: visit, pos: firstGroup}
+	s = scan{format: f.format, visit: visit, pos: firstGroup}
 	if s.mark, err = readMark(file, f.salt); err == nil {
 		size, err = file.Size()
 	}
@@ -90,6 +93,7 @@ func (f File) absent() (Damage, error) {
 
 // scan tells a torn end from damage.
 type scan struct {
+	format Format
 	visit  func(entry)
 	damage Damage
 	// pos is the position of the present block. Nothing below mark is torn.
@@ -113,7 +117,7 @@ func (s *scan) next(b []byte, n int) {
 	case n == 0 || n > len(b):
 		s.skipped = true
 	case intact(b[:n]):
-		if !visitGroup(b[:n], false, s.visit) {
+		if !s.visitGroup(b[:n], false) {
 			s.damage = Unlocated
 		}
 	case !synced && looksTorn(b, n):
@@ -124,9 +128,17 @@ func (s *scan) next(b []byte, n int) {
 }
 
 func (s *scan) salvage(group []byte) {
-	if s.damage = max(s.damage, Located); !visitGroup(group, true, s.visit) {
+	if s.damage = max(s.damage, Located); !s.visitGroup(group, true) {
 		s.damage = Unlocated
 	}
+}
+
+// visitGroup changes the bytes of the group, which the scan does not look at again.
+func (s *scan) visitGroup(group []byte, doubtful bool) bool {
+	if s.format == Stamped {
+		group = unstamp(group)
+	}
+	return visitGroup(group, doubtful, s.visit)
 }
 
 // looksTorn reports whether parts of a bad group were never written. n is the length in its header, or 0 if it has none.

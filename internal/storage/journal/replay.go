@@ -32,6 +32,8 @@ type Target struct {
 type segmentWrites struct {
 	base    int64
 	pending []write
+	// uncached is set once the page cache has been dropped from the first entry on.
+	uncached bool
 }
 
 type write struct {
@@ -159,6 +161,9 @@ func (t *Target) write() error {
 		}
 		err := t.withSegment(s.base, func(f vfs.File) error {
 			size, err := f.Size()
+			if err == nil && !s.uncached { // What a failed write has left there would look durable after the next sync, and not be.
+				s.uncached, err = true, f.DropCache(pending[0].pos/vfs.CacheUnit*vfs.CacheUnit, 0)
+			}
 			for i := 0; err == nil && i < len(pending); i++ {
 				w := pending[i]
 				t.Gap, size = t.Gap || w.pos > size, max(size, w.pos+int64(len(w.data)))

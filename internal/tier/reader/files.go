@@ -127,9 +127,10 @@ func (f memoryFile) WriteAt(p []byte, pos int64) (int, error) {
 	return copy(f[pos:], p), nil
 }
 
-func (f memoryFile) Size() (int64, error) { return int64(len(f)), nil }
-func (memoryFile) Name() string           { return "the cache of tiered storage" }
-func (memoryFile) Truncate(int64) error   { return errors.ErrUnsupported }
-func (memoryFile) Sync() error            { return nil }
-func (memoryFile) Close() error           { return nil }
-func (memoryFile) OSFile() *os.File       { return nil }
+func (f memoryFile) Size() (int64, error)     { return int64(len(f)), nil }
+func (memoryFile) Name() string               { return "the cache of tiered storage" }
+func (memoryFile) Truncate(int64) error       { return errors.ErrUnsupported }
+func (memoryFile) Sync() error                { return nil }
+func (memoryFile) Close() error               { return nil }
+func (memoryFile) DropCache(_, _ int64) error { return nil }
+func (memoryFile) OSFile() *os.File           { return nil }

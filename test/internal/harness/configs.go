@@ -17,6 +17,12 @@ import (
 var RareHeartbeats = []string{"replica.fetch.wait.max.ms=15000", "broker.heartbeat.interval.ms=20000", "broker.session.timeout.ms=60000",
 	"controller.quorum.election.timeout.ms=5000", "controller.quorum.fetch.timeout.ms=10000"}
 
+// KafkasFlushDefault is the value of flush.messages that opts out of syncs. Unsynced is the setting that does so for a broker.
+const (
+	KafkasFlushDefault = "9223372036854775807"
+	Unsynced           = "log.flush.interval.messages=" + KafkasFlushDefault
+)
+
 // NoCheckpoints turns checkpoints off for tests that delay syncs. A checkpoint is synced under a mutex, which stops virtual time.
 var (
 	NoCheckpoints = []string{

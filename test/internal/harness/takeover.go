@@ -88,8 +88,12 @@ type HandoverCluster struct {
 
 // WithHandover runs a test on a HandoverCluster, in virtual time.
 func WithHandover(t *testing.T, roles []string, test func(t *testing.T, c *HandoverCluster), settings ...string) {
+	WithUnsyncedHandover(t, roles, test, append(settings, "log.flush.interval.messages=1")...)
+}
+
+// WithUnsyncedHandover is WithHandover without its flush setting.
+func WithUnsyncedHandover(t *testing.T, roles []string, test func(t *testing.T, c *HandoverCluster), settings ...string) {
 	synctest.Test(t, func(t *testing.T) {
-		settings = append(settings, "log.flush.interval.messages=1")
 		c := &HandoverCluster{KRaftCluster: NewKRaftCluster(t, roles, settings...), locks: map[int32]*logdir.Dir{}}
 		defer c.Close()
 		for id := range c.StopVoter {

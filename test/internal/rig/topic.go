@@ -40,7 +40,9 @@ const (
 	Tiered    = "remote.storage.enable=true local.retention.ms=2000 "
 	// onTime is a deadline of one year. Without it, tombstones stay for readers for half a minute, and hide most faults of replicas.
 	onTime = "max.compaction.lag.ms=31536000000 "
-	synced = "flush.messages=1 "
+	// synced makes acks=1 wait for the sync too, and Unsynced opts out of syncs.
+	synced   = "flush.messages=1 "
+	Unsynced = "flush.messages=9223372036854775807 "
 	// archiveAge is more than the default retention, and less than that of nodeSettings.
 	archiveAge = 10 * 24 * time.Hour
 	// MaxRecordBytes is more than a record takes in a batch of its own.
@@ -55,9 +57,9 @@ var topicKinds = []TopicKind{
 	// With large segments, the cleaner would keep merging new records into the first, which then never expires.
 	{Name: "windowed", Partitions: 1, Configs: "cleanup.policy=compact,delete retention.ms=15000 internal.segment.bytes=1500",
 		Policy: Policy{Compact: true, MaxAge: 15 * time.Second}},
-	{Name: "held", Partitions: 1, Configs: Compacted + onTime + "compaction.coordination.groups=" + holdingGroup, Policy: Policy{Compact: true, Held: true}},
+	{Name: "held", Partitions: 1, Configs: Unsynced + Compacted + onTime + "compaction.coordination.groups=" + holdingGroup, Policy: Policy{Compact: true, Held: true}},
 	{Name: "compacted", Partitions: 2, Configs: Compacted + onTime, Policy: Policy{Compact: true}, Transactional: true},
-	{Name: "tiered", Partitions: 1, Configs: Tiered, Transactional: true, Consumed: true},
+	{Name: "tiered", Partitions: 1, Configs: Unsynced + Tiered, Transactional: true, Consumed: true},
 	{Name: "tiered-compacted", Partitions: 1, Configs: Tiered + Compacted + onTime, Policy: Policy{Compact: true}},
 	{Name: "synced-compacted", Partitions: 2, Configs: synced + Compacted, Policy: Policy{Compact: true}, Transactional: true},
 	{Name: "synced-tiered", Partitions: 1, Configs: synced + Tiered, Consumed: true},

@@ -409,6 +409,8 @@ func (h *file) Sync() error {
 	return h.base.Sync()
 }
 
+func (h *file) DropCache(off, n int64) error { return h.base.DropCache(off, n) }
+
 func (h *file) Close() error {
 	err := h.fs.tryPath(OpClose, h.Name())
 	if cerr := h.base.Close(); err == nil {

@@ -331,6 +331,9 @@ func (h *file) Sync() error {
 	return nil
 }
 
+// DropCache has nothing to do, because no write fails here after it has returned.
+func (h *file) DropCache(_, _ int64) error { return nil }
+
 func (h *file) Close() error {
 	if h.closed.Swap(true) {
 		return h.fail("close", fs.ErrClosed)

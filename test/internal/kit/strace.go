@@ -1,4 +1,4 @@
-package chaos
+package kit
 
 import (
 	"context"
@@ -13,13 +13,14 @@ import (
 	"github.com/kbroker/kbroker/test/compat/kafka"
 )
 
+// These are the system calls that sync a file, and those that write to a disk.
 const (
-	syncCalls = "fdatasync,fsync"
-	diskCalls = "pwrite64,pwritev," + syncCalls
+	SyncCalls = "fdatasync,fsync"
+	DiskCalls = "pwrite64,pwritev," + SyncCalls
 )
 
-// delayCalls makes some system calls of a node wait before they begin, until release is called.
-func delayCalls(ctx context.Context, n *kafka.Node, calls string, delay time.Duration) (release func() error, err error) {
+// DelayCalls makes some system calls of a node wait before they begin, until release is called.
+func DelayCalls(ctx context.Context, n *kafka.Node, calls string, delay time.Duration) (release func() error, err error) {
 	tracer := kafka.Command(ctx, "strace", "-f", "-qq", "-o", os.DevNull, "-e", "trace="+calls,
 		"-e", fmt.Sprintf("inject=%s:delay_enter=%d", calls, delay.Microseconds()), "-p", strconv.Itoa(n.PID()))
 	return func() error {
@@ -30,8 +31,8 @@ func delayCalls(ctx context.Context, n *kafka.Node, calls string, delay time.Dur
 	}, tracer.Start()
 }
 
-// traced returns an error while a thread of a node has no tracer.
-func traced(n *kafka.Node) error {
+// Traced returns an error while a thread of a node has no tracer.
+func Traced(n *kafka.Node) error {
 	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", n.PID()))
 	for _, file := range threads {
 		status, _ := os.ReadFile(file) // The thread may have ended.

@@ -218,6 +218,7 @@ func (c *collector) admit(at placedKey, class *keyview.Class, readings []keyRead
 
 func (m *Match) note(partition int32, r *record.Record, inTransaction bool) {
 	m.Place = Place{Partition: partition, Offset: r.Offset, Timestamp: r.Timestamp, Tombstone: r.Value == nil}
+	m.erased = IsErasure(r)
 	if m.deleted = m.Tombstone && !inTransaction; m.Tombstone {
 		return
 	}
@@ -225,6 +226,16 @@ func (m *Match) note(partition int32, r *record.Record, inTransaction bool) {
 		m.firstValueOffset = r.Offset
 	}
 	m.lastValueTime = max(m.lastValueTime, r.Timestamp)
+}
+
+// hasKeyDeletedByOthers reports whether a key ends with a tombstone that no erasure has written.
+func (c *collector) hasKeyDeletedByOthers() bool {
+	for _, k := range c.candidates {
+		if k.deleted && !k.erased {
+			return true
+		}
+	}
+	return false
 }
 
 // keyHeaderPrefixes begin the headers in which the serializers of Confluent, Spring and Apicurio say how to read a key.

@@ -71,6 +71,8 @@ type Match struct {
 	headers []record.KeyValue
 	// deleted is set if the newest record is a tombstone outside of a transaction, which might have been aborted.
 	deleted bool
+	// erased is set if the newest record is the tombstone of an erasure.
+	erased bool
 	// deletedInSource is set if a mirror has copied that tombstone.
 	deletedInSource bool
 	// firstValueOffset and lastValueTime describe the records that Values counts.
@@ -151,6 +153,7 @@ func (r *Request) sumUp(topics []*TopicFindings) *Findings {
 
 // search reads one topic, or has its leaders look the keys up. It returns an error only if the whole request must end.
 func (r *Request) search(ctx context.Context, name string, room *room, why purpose) (*TopicFindings, error) {
+	unusedRoom := *room
 	collector, err := r.newCollector(name, room)
 	if err != nil {
 		return nil, err
@@ -164,7 +167,14 @@ func (r *Request) search(ctx context.Context, name string, room *room, why purpo
 	var gaps Gaps
 	if looksUp {
 		gaps, err = topic.newestRecords(ctx, exactKeys, collector)
-	} else {
+	}
+	// A lookup does not show the values before an application's tombstone. While the lag keeps those, an undo could bring them back, so
+	// the key needs a tombstone of the erasure too.
+	if looksUp && err == nil && policy.keepsOldValues && collector.hasKeyDeletedByOthers() {
+		looksUp, *room = false, unusedRoom
+		collector, err = r.newCollector(name, room)
+	}
+	if !looksUp && err == nil {
 		gaps, err = topic.everyRecord(ctx, func(partition int32, s *scan) step {
 			s.visit = func(r *record.Record) error { return collector.add(ctx, partition, r, s.inTransaction) }
 			return s.step

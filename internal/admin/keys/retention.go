@@ -30,7 +30,9 @@ type Retention struct {
 
 // policy is how a topic loses records. If its configs cannot be read, only err is set.
 type policy struct {
-	uncompacted, deletes   bool
+	uncompacted, deletes bool
+	// keepsOldValues is set if the topic has a min.compaction.lag.ms.
+	keepsOldValues         bool
 	retentionMs, segmentMs int64
 	err                    error
 }
@@ -38,7 +40,8 @@ type policy struct {
 func (t *Topic) policy(ctx context.Context) (p policy) {
 	ctx, cancel := context.WithTimeout(ctx, min(t.Patience, sideQuestionTimeout))
 	defer cancel()
-	entries, err := t.Client.Config(ctx, kmsg.ConfigResourceTypeTopic, t.Name, "cleanup.policy", "retention.ms", "segment.ms")
+	entries, err := t.Client.Config(ctx, kmsg.ConfigResourceTypeTopic, t.Name, "cleanup.policy", "retention.ms", "segment.ms",
+		"min.compaction.lag.ms")
 	for _, entry := range entries {
 		switch {
 		case entry.Value == nil || err != nil:
@@ -46,6 +49,8 @@ func (t *Topic) policy(ctx context.Context) (p policy) {
 			p.uncompacted, p.deletes = !strings.Contains(*entry.Value, "compact"), strings.Contains(*entry.Value, "delete")
 		case entry.Name == "retention.ms":
 			p.retentionMs, err = strconv.ParseInt(*entry.Value, 10, 64)
+		case entry.Name == "min.compaction.lag.ms":
+			p.keepsOldValues = *entry.Value != "0"
 		case entry.Name == "segment.ms":
 			p.segmentMs, err = strconv.ParseInt(*entry.Value, 10, 64)
 		}

@@ -31,6 +31,8 @@ type scan struct {
 	uncommitted bool
 	// visit must not keep the record. Its error is fatal.
 	visit func(*record.Record) error
+	// skip, if set, gets the offsets of each batch whose records are not visited.
+	skip func(from, to int64)
 
 	// These describe the batch that is being visited, or was visited last. batchEnd is the offset after it.
 	inTransaction bool
@@ -106,6 +108,8 @@ func (s *scan) fetch(ctx context.Context, l *leader) error {
 	for batch, err := range chunk.Entries {
 		if err == nil && !batch.Aborted && !batch.IsControl() {
 			err = s.visitBatch(batch.Batch)
+		} else if err == nil && s.skip != nil {
+			s.skip(batch.BaseOffset(), batch.NextOffset())
 		}
 		if err != nil {
 			return fmt.Errorf("the batch at offset %d: %w", batch.BaseOffset(), err)
@@ -142,10 +146,18 @@ func hasGaps(chunk *audit.Chunk, from int64) bool {
 
 // scanAll visits the committed records of all partitions, one at a time.
 func (t *Topic) scanAll(ctx context.Context, visit func(partition int32, r *record.Record) error) (map[int32]*scan, Gaps, error) {
+	return t.scanWith(ctx, Reader{Visit: visit})
+}
+
+func (t *Topic) scanWith(ctx context.Context, reader Reader) (map[int32]*scan, Gaps, error) {
 	scans, shared := map[int32]*scan{}, &unpacker{decoder: t.newDecoder()}
 	defer shared.decoder.Release()
 	gaps, err := t.eachPartition(ctx, func(p int32) step {
-		scans[p] = &scan{unpacker: shared, visit: func(r *record.Record) error { return visit(p, r) }}
+		scans[p] = &scan{unpacker: shared, next: reader.From, uncommitted: reader.Uncommitted,
+			visit: func(r *record.Record) error { return reader.Visit(p, r) }}
+		if reader.Skip != nil {
+			scans[p].skip = func(from, to int64) { reader.Skip(p, from, to) }
+		}
 		return scans[p].step
 	})
 	return scans, gaps, err

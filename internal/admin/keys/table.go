@@ -3,6 +3,7 @@ package keys
 import (
 	"context"
 	"errors"
+	"iter"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kbin"
@@ -66,19 +67,34 @@ func (t *Topic) ClientRecord(res *Result) *kgo.Record {
 }
 
 func rowOf(partition int32, r *record.Record, data []byte) keytable.Row {
-	data = kbin.AppendVarintBytes(data, r.Value)
-	for h := range r.Headers() {
+	return keytable.Row{Key: r.Key, Partition: partition, Offset: r.Offset, Timestamp: r.Timestamp, Tombstone: r.Value == nil,
+		Data: AppendContent(data, r.Value, r.Headers())}
+}
+
+// AppendContent encodes the value and the headers of a record.
+func AppendContent(data, value []byte, headers iter.Seq[record.KeyValue]) []byte {
+	data = kbin.AppendVarintBytes(data, value)
+	for h := range headers {
 		data = kbin.AppendVarintBytes(kbin.AppendVarintBytes(data, h.Key), h.Value)
 	}
-	return keytable.Row{Key: r.Key, Partition: partition, Offset: r.Offset, Timestamp: r.Timestamp, Tombstone: r.Value == nil, Data: data}
+	return data
+}
+
+// WriteOf decodes the result of AppendContent. The write points into its arguments.
+func WriteOf(key, content []byte) Write {
+	in := kbin.Reader{Src: content}
+	w := Write{Key: key, Value: in.VarintBytes()}
+	for len(in.Src) > 0 {
+		w.Headers = append(w.Headers, record.KeyValue{Key: in.VarintBytes(), Value: in.VarintBytes()})
+	}
+	return w
 }
 
 func (t *Topic) recordOf(row *keytable.Row, headers []kgo.RecordHeader) kgo.Record {
-	in := kbin.Reader{Src: row.Data}
-	value := in.VarintBytes()
-	for len(in.Src) > 0 {
-		headers = append(headers, kgo.RecordHeader{Key: in.VarintString(), Value: in.VarintBytes()})
+	w := WriteOf(row.Key, row.Data)
+	for _, h := range w.Headers {
+		headers = append(headers, kgo.RecordHeader{Key: string(h.Key), Value: h.Value})
 	}
 	return kgo.Record{Topic: t.Name, Partition: row.Partition, Offset: row.Offset, Timestamp: time.UnixMilli(row.Timestamp),
-		Key: row.Key, Value: value, Headers: headers}
+		Key: row.Key, Value: w.Value, Headers: headers}
 }

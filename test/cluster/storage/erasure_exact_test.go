@@ -58,7 +58,7 @@ func TestEraseOfExactBytesDoesNotReadTheTopic(t *testing.T) {
 			require.True(c, plan.Receipt.Erased)
 			require.Equal(c, []int{3}, plan.Receipt.NotFound)
 			require.Empty(c, c.PlacesOfMarked())
-			c.ExpectCommand(0, "consume t --partition 0 --until end --format %k:%H;", "other-39:0;alice:1;bob:0;")
+			c.ExpectCommand(0, "consume t --partition 0 --until end --format %k:%H;", "other-39:0;alice:2;bob:1;")
 		})
 	}
 }

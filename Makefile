@@ -254,7 +254,7 @@ readers: ## eight client libraries read compacted topics while replicas come and
 
 .PHONY: tables
 tables: ## produce and copy on tables that Java, librdkafka and Sarama write; also runs the manual's examples; needs Java and Python: KBROKER=binary
-	$(GO) test -v -count=1 -timeout 30m -run '^Test(CommandsKeepEachClients|TheManualsExamplesKeepA)TableRight$$' ./test/readers -readers \
+	$(GO) test -v -count=1 -timeout 30m -run '^Test(CommandsKeepEachClients|TheManualsExamplesKeepA|UndoKeepsA)TableRight$$' ./test/readers -readers \
 	  $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')
 
 .PHONY: powercut

@@ -9,7 +9,7 @@ import (
 
 func TestHelpListsEveryCommandUnderATask(t *testing.T) {
 	_, out, _ := runCommand(t, "help")
-	require.Regexp(t, `Look up, erase and compact keys:\n  compaction .*\n  key `, out)
+	require.Regexp(t, `Look up, restore, erase and compact keys:\n  compaction .*\n  key `, out)
 	require.NotContains(t, out, "Additional Commands", "add the command to the tasks in internal/cli/help.go")
 }
 

@@ -51,7 +51,7 @@ func rootCommand(out, errOut io.Writer) *cobra.Command {
 		Long: "Without a subcommand kbroker runs a broker, by default on localhost:9092 with its data in ./kbroker-data.\n" +
 			"Properties come from --config, then from KAFKA_... variables as in the apache/kafka image, then from --override. A later\n" +
 			"source overrides an earlier one. Names, units and defaults are Kafka's; kbroker help settings lists them.",
-		Example: "  kbroker --config server.properties\n  kbroker --override listeners=PLAINTEXT://:19092 --override log.dirs=/var/lib/kbroker",
+		Example: "  kbroker --config server.properties --override listeners=PLAINTEXT://:19092 --override log.dirs=/var/lib/kbroker",
 	}
 	configFlags(c, &o)
 	registry := c.Flags().Bool("schema-registry", false,

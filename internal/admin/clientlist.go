@@ -70,11 +70,23 @@ func ParseClientGrouping(name string) (ClientGrouping, error) {
 // ListClients adds up the clients of all brokers, in the order of their identities. It warns of each broker that gives no answer,
 // and fails if none does.
 func ListClients(ctx context.Context, c *Client, window time.Duration, by ClientGrouping) (*ClientList, error) {
+	return listClients(ctx, c, clientapi.ClientsQuery{WindowSeconds: int32(window.Seconds())}, by)
+}
+
+// ListWriters is ListClients for the clients that write to a topic. Their BytesIn has only the records for it.
+func ListWriters(ctx context.Context, c *Client, topic string, window time.Duration, by ClientGrouping) (*ClientList, error) {
+	if _, err := MustExist(ctx, c.Kadm, topic); err != nil {
+		return nil, err
+	}
+	return listClients(ctx, c, clientapi.ClientsQuery{WindowSeconds: int32(window.Seconds()), Topic: topic}, by)
+}
+
+func listClients(ctx context.Context, c *Client, query clientapi.ClientsQuery, by ClientGrouping) (*ClientList, error) {
 	nodes, err := c.Nodes(ctx, true)
 	if err != nil {
 		return nil, err
 	}
-	answers, errs := askForClients(ctx, c, nodes.Brokers, window)
+	answers, errs := askForClients(ctx, c, nodes.Brokers, query)
 	if i := slices.IndexFunc(errs, func(err error) bool { return errors.Is(err, kerr.ClusterAuthorizationFailed) }); i >= 0 {
 		return nil, errs[i]
 	}
@@ -89,8 +101,11 @@ func ListClients(ctx context.Context, c *Client, window time.Duration, by Client
 			list.Missing = append(list.Missing, MissingBroker{b.NodeID, errs[i].Error()})
 			continue
 		}
-		if answers[i].Seconds < window.Truncate(time.Second).Seconds() {
+		if answers[i].Seconds < float64(query.WindowSeconds) {
 			c.Warnf("broker %d started %.0f s ago, and knows nothing of earlier clients", b.NodeID, answers[i].Seconds)
+		}
+		if answers[i].LacksWriters {
+			c.Warnf("writers may be missing: broker %d has had writes to more topics than it can tell apart", b.NodeID)
 		}
 		for _, client := range answers[i].Clients {
 			id := by(client.Identity)
@@ -107,13 +122,12 @@ func ListClients(ctx context.Context, c *Client, window time.Duration, by Client
 
 // askForClients returns an answer or an error for each broker.
 func askForClients(
-	ctx context.Context, c *Client, brokers []kmsg.DescribeClusterResponseBroker, window time.Duration,
+	ctx context.Context, c *Client, brokers []kmsg.DescribeClusterResponseBroker, query clientapi.ClientsQuery,
 ) ([]clientapi.Clients, []error) {
 	ctx, cancel := HalfOfDeadline(ctx)
 	defer cancel()
 	sender := &OperationBrokers{carrier: clientsCarrier, pool: peer.NewPool(PeerOptions(c.Kgo))}
 	defer sender.Close()
-	query := clientapi.ClientsQuery{WindowSeconds: int32(window.Seconds())}
 	answers, errs := make([]clientapi.Clients, len(brokers)), make([]error, len(brokers))
 	var wg sync.WaitGroup
 	for i, b := range brokers {

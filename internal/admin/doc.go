@@ -3,7 +3,7 @@
 // Kafka-compatible cluster. Private requests add what only kbroker knows.
 //
 // This package has the single requests, and what all procedures share. A procedure of several steps belongs to a package below it
-// that takes a *Client, such as moves, compaction, tiers, health, mirrors or keys. The invariants hold there too.
+// that takes a *Client, such as moves, compaction, tiers, health, mirrors, keys or undo. The invariants hold there too.
 //
 // Invariants:
 //

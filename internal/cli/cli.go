@@ -52,6 +52,7 @@ func AddTo(root *cobra.Command, o command.Options) {
 		tierCommand(o),
 		topicCommand(o),
 		transactionCommand(o),
+		records.UndoCommand(o),
 		userCommand(o),
 		versionCommand(o),
 	)

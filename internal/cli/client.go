@@ -39,13 +39,14 @@ func clientList(o command.Options) *cobra.Command {
 		Use: "list", Short: "List the clients of all brokers with their rates, the heaviest first", Args: command.Args(0, 0, "no argument"),
 		Long: "List the clients of all brokers with their rates, the heaviest first.\n\n" +
 			"A client that has left stays in the list for five minutes, with 0 connections.\nThe command needs DESCRIBE on the cluster.",
-		Example: "  kbroker client list --top 10\n  kbroker client list --by host --sort producer-ids",
+		Example: "  kbroker client list --top 10\n  kbroker client list --topic orders\n  kbroker client list --by host --sort producer-ids",
 	}
 	r := o.Remote(c)
 	order := c.Flags().String("sort", "in", "sort by this `column`: "+clientSortNames)
 	by := c.Flags().String("by", "client", "show one row for each `kind`: client, host or user")
 	window := c.Flags().Duration("window", clientapi.DefaultWindow, "average the rates over this `duration`, from 10s to 5m")
 	top := c.Flags().Int("top", 0, "show only this `number` of rows (default all)")
+	topic := c.Flags().String("topic", "", "show only the clients that write to this `topic`; IN/S then counts only its records")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		measure := clientMeasures[strings.ToLower(*order)]
 		if measure == nil {
@@ -61,8 +62,16 @@ func clientList(o command.Options) *cobra.Command {
 		if *top < 0 {
 			return command.Usagef("--top %d: want a positive number", *top)
 		}
-		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
-			list, err := admin.ListClients(ctx, a, *window, grouping)
+		if c.Flags().Changed("topic") && *topic == "" {
+			return command.Usagef("--topic is empty: want the name of a topic")
+		}
+		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) (err error) {
+			var list *admin.ClientList
+			if *topic == "" {
+				list, err = admin.ListClients(ctx, a, *window, grouping)
+			} else {
+				list, err = admin.ListWriters(ctx, a, *topic, *window, grouping)
+			}
 			if err != nil {
 				return err
 			}

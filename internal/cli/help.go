@@ -13,7 +13,7 @@ import (
 // tasks are the sections of kbroker help.
 var tasks = []struct{ title, commands string }{
 	{"Write and read records", "topic produce consume copy record group transaction schema"},
-	{"Look up, erase and compact keys", "key compaction"},
+	{"Look up, restore, erase and compact keys", "key undo compaction"},
 	{"Configure a cluster and control access", "config apply export acl user quota"},
 	{"Check and repair a cluster", "health client ready may-stop audit scrub recover support-bundle"},
 	{"Manage brokers and storage", "broker balance reassign leader logdir tier quorum feature"},

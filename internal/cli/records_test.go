@@ -236,7 +236,7 @@ func TestOutputThatFails(t *testing.T) {
 	s.fill("t", "a")
 	require.ErrorContains(t, s.runInto(waitLimit(t), failingWriter{}, "consume t --from-beginning --count 1"), "output: full")
 	r := &command.Remote{Options: command.Options{Out: failingWriter{}}}
-	require.ErrorContains(t, showTopics(r, []admin.TopicSummary{{Topic: "t"}}), "output: full")
+	require.ErrorContains(t, showTopics(r, []admin.SizedTopic{{TopicSummary: admin.TopicSummary{Topic: "t"}}}), "output: full")
 	require.ErrorContains(t, output.WriteJSON(failingWriter{}, 1), "output: full")
 	tab := output.NewTable(failingWriter{}, "A")
 	tab.Row("x")

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -91,12 +92,14 @@ func showCreated(r *command.Remote, created []admin.CreatedTopic) error {
 
 func topicList(o command.Options) *cobra.Command {
 	var internal bool
-	c := &cobra.Command{Use: "list", Short: "List topics", Args: command.Args(0, 0, "no argument")}
+	c := &cobra.Command{Use: "list", Short: "List topics with their sizes", Args: command.Args(0, 0, "no argument")}
+	c.Long = c.Short + ".\n\nSIZE is the disk space of one replica of each partition, without tiered storage. It is unknown, and -1 in JSON,\n" +
+		"if no in-sync replica of a partition answers, or if the user lacks DESCRIBE on the cluster."
 	r := o.Remote(c)
 	c.Flags().BoolVar(&internal, "internal", false, "also list internal topics, such as __consumer_offsets")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
-			topics, err := a.Topics(ctx, internal)
+			topics, err := admin.SizedTopics(ctx, a, internal)
 			if err != nil {
 				return err
 			}
@@ -106,16 +109,16 @@ func topicList(o command.Options) *cobra.Command {
 	return c
 }
 
-func showTopics(r *command.Remote, out []admin.TopicSummary) error {
+func showTopics(r *command.Remote, out []admin.SizedTopic) error {
 	if r.JSON {
 		return output.WriteJSON(r.Out, out)
 	}
 	if len(out) == 0 {
 		return output.Say(r.Err, "no topics; make one with: kbroker topic create NAME")
 	}
-	tab := output.NewTable(r.Out, "TOPIC", "PARTITIONS", "REPLICAS")
+	tab := output.NewTable(r.Out, "TOPIC", "PARTITIONS", "REPLICAS", "SIZE")
 	for _, t := range out {
-		tab.Row(t.Topic, t.Partitions, t.Replicas)
+		tab.Row(t.Topic, t.Partitions, t.Replicas, cmp.Or(output.Size(t.Bytes), "unknown"))
 	}
 	return tab.Flush()
 }

@@ -19,7 +19,7 @@ func TestLifeOfATopic(t *testing.T) {
 
 	require.Equal(t, "created topic orders with 3 partitions on 1 replica\n",
 		s.ok("topic", "create", "orders", "--partitions", "3", "--replication-factor", "1", "--config", "retention.ms=3600000"))
-	require.Equal(t, "TOPIC   PARTITIONS  REPLICAS\norders  3           1\n", s.ok("topic", "list"))
+	require.Equal(t, "TOPIC   PARTITIONS  REPLICAS  SIZE\norders  3           1         0 B\n", s.ok("topic", "list"))
 
 	r = s.run("topic", "create", "orders", "fresh", "--partitions", "1", "--replication-factor", "1")
 	require.Equal(t, command.ExitFailed, r.code)

@@ -154,7 +154,7 @@ func (c *conn) decode(p *pending, reserve func(*pending) error) error {
 		return refused("%w", err)
 	}
 	p.api = a
-	p.request = api.Request{Peer: c.peer, ClientID: h.ClientID, Version: h.Version, Size: p.size, Cost: cost}
+	p.request = api.Request{Peer: c.peer, ClientID: h.ClientID, Version: h.Version, Size: p.size, Cost: cost, Activity: &c.meter}
 	// The response header of ApiVersions never has tags, because the client does not know the broker's versions yet.
 	flexibleFrom := table.FlexibleFrom(h.Key)
 	p.tagged = flexibleFrom >= 0 && h.Version >= flexibleFrom && h.Key != int16(kmsg.ApiVersions)

@@ -44,6 +44,10 @@ func TestTroubleshootingPage(t *testing.T) {
 	require.NotContains(t, m.Run("kbroker client list"), "\x1b")
 	page.Run("A client floods the cluster", m)
 
+	growth := page.Run("A topic grows", m)
+	require.Regexp(t, `(?s)events +3 +\d +5\.7 MiB\norders +3 +\d +29\d KiB\n.*`+firstRow+`checkout `, growth)
+	require.NotContains(t, growth, "backfill")
+
 	for range 10 {
 		mailer := connect("mailer")
 		produce(mailer, "orders", 1, 100)

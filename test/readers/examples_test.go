@@ -88,14 +88,16 @@ func TestTheManualsExamplesKeepATableRight(t *testing.T) {
 	c.abortWrites()
 	c.requireCaches(examples, want)
 
-	const printedTime = "2026-01-31T12:00:00Z"
-	deployed := time.Now().UTC().Format(time.RFC3339Nano)
+	times := []string{"2026-01-31T12:00:00Z", nextMillisecond()}
 	c.pipe(`{"key": "key500", "value": "bad", "timestamp": "2020-01-01T00:00:00Z"}`, "produce prices --format json")
 	c.produce("prices", 0, 300, "-")
 	c.produce("prices", 600, 2500, "bad")
 	c.pipe(`[{"key": "", "value": "bad"}, {"key": "NULL", "value": "bad"}]`, "produce prices --format json --partitioner java")
-	require.NotContains(t, c.follow(undo, printedTime, deployed), "warning")
-	c.follow(undo)
+	times = append(times, "2026-01-31T12:20:00Z", nextMillisecond())
+	c.produce("prices", 2499, 2500, "later")
+	want = append(want, "key2499=later")
+	require.Regexp(t, `(?s) 701 to restore.* 1501 to delete.* 1 left.*nothing was changed`, c.follow(undo, times...))
+	require.NotContains(t, c.follow(undo, times...), "warning")
 	require.ElementsMatch(t, want, strings.Fields(c.pipe("", `consume prices --table --format %k=%v\n`)))
 
 	partitions := map[string]string{}
@@ -105,21 +107,20 @@ func TestTheManualsExamplesKeepATableRight(t *testing.T) {
 		partitions[key] = partition
 	}
 
+	c.follow("Compare two tables")
+	c.follow("More partitions")
+	require.Contains(t, c.Run("topic describe prices"), "12 partitions")
 	c.Run("topic alter prices -c deletion.protection.enable=false")
 	c.Run("topic alter prices -c min.compaction.lag.ms=0")
 	c.Run("compaction run prices --wait")
 	c.requireCaches(examples, want)
-	c.Run("topic delete before")
-	c.page = manual.OpenPart(t, "start/tables.md")
-	printed, err := c.shell(strings.ReplaceAll(c.page.Commands(undo)[0], printedTime, deployed) + "; echo exit code $?")
-	require.NoError(t, err)
-	require.Regexp(t, "(?s)compaction has passed --until.*exit code 4", printed, "it is now too late to undo the deploy")
+}
 
-	c.Run("topic delete before")
-	c.undoWithoutRecords(t)
-	c.Run("topic create before -c cleanup.policy=compact")
-	c.undoWithoutRecords(t)
-	require.ElementsMatch(t, want, strings.Fields(c.pipe("", `consume prices --table --format %k=%v\n`)))
+// nextMillisecond returns a time that lies after all writes so far, and not after any later one.
+func nextMillisecond() string {
+	next := time.Now().Truncate(time.Millisecond).Add(time.Millisecond)
+	time.Sleep(time.Until(next))
+	return next.UTC().Format(time.RFC3339Nano)
 }
 
 type exampleCluster struct {
@@ -166,14 +167,6 @@ func (c exampleCluster) follow(heading string, replacements ...string) (output s
 func (c exampleCluster) shell(line string) (string, error) {
 	shell := kit.Program{Path: "sh", Dir: c.dir, Env: []string{"KBROKER=" + c.Binary, "KBROKER_BOOTSTRAP=" + c.Bootstrap()}}
 	return shell.CombinedOutput(c.T.Context(), "-c", strings.ReplaceAll(line, "kbroker ", `"$KBROKER" `))
-}
-
-// undoWithoutRecords goes on although the copy is missing or empty. The command that deletes keys has to refuse.
-func (c exampleCluster) undoWithoutRecords(t *testing.T) {
-	page := manual.OpenPart(t, "start/tables.md")
-	page.Commands(undo) // This block would make the copy.
-	_, err := c.shell(strings.Join(page.Commands(undo), "\n"))
-	require.Error(t, err)
 }
 
 func (c exampleCluster) abortWrites() {

@@ -29,6 +29,8 @@ func CheckWindow(window time.Duration) error {
 // ClientsQuery is the argument of ListClients.
 type ClientsQuery struct {
 	WindowSeconds int32 `json:"windowSeconds"`
+	// Topic, if set, selects the clients that write to it, and limits their BytesIn to its records. It needs DESCRIBE on that topic.
+	Topic string `json:"topic,omitempty"`
 }
 
 // Clients is the result of ListClients.
@@ -36,6 +38,8 @@ type Clients struct {
 	// Seconds is the period that the rates cover. It is shorter than the window if the broker has just started.
 	Seconds float64  `json:"seconds"`
 	Clients []Client `json:"clients"`
+	// LacksWriters is set if a query has a topic, and the broker has had no room to note the topics of some writes.
+	LacksWriters bool `json:"lacksWriters,omitempty"`
 }
 
 // Identity tells clients apart.

@@ -1,4 +1,4 @@
-// Package records holds kbroker produce, consume, copy, key and record.
+// Package records holds kbroker produce, consume, copy, undo, key and record.
 //
 // Invariants:
 //

@@ -121,6 +121,9 @@ func (s *Service) produceJob(r *Request, q *kmsg.ProduceRequest) *produceJob {
 		if err == nil {
 			err = s.authorizeProduce(r, img, t)
 		}
+		if err == nil && r.Activity != nil {
+			countWrite(r, img, t)
+		}
 		for j := range t.Partitions {
 			job.errs = append(job.errs, err)
 			if err == nil {
@@ -132,6 +135,27 @@ func (s *Service) produceJob(r *Request, q *kmsg.ProduceRequest) *produceJob {
 		}
 	}
 	return job
+}
+
+// countWrite notes who writes to a topic. It ignores unknown topics, whose names a client could invent without end.
+func countWrite(r *Request, img *metadata.Image, t *kmsg.ProduceRequestTopic) {
+	var topic *metadata.Topic
+	if r.Version >= 13 {
+		topic = img.TopicByID(t.TopicID)
+	} else {
+		topic = img.Topic(t.Topic)
+	}
+	if topic == nil {
+		return
+	}
+	clientID, bytes := "", 0
+	if r.ClientID != nil {
+		clientID = *r.ClientID
+	}
+	for i := range t.Partitions {
+		bytes += len(t.Partitions[i].Records)
+	}
+	r.Activity.CountWrite(clientID, topic.Name, bytes)
 }
 
 // refuseProduce returns an error that applies to the whole request, or nil.

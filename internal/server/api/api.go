@@ -10,6 +10,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/compute"
 	"github.com/kbroker/kbroker/internal/base/identity"
+	"github.com/kbroker/kbroker/internal/server/clienttable"
 	"github.com/kbroker/kbroker/internal/server/fetchsession"
 	"github.com/kbroker/kbroker/protocol/private"
 )
@@ -74,6 +75,8 @@ type Request struct {
 	Memory Memory
 	// Turn is taken before heavy computing. The server releases it when the handler waits or replies. It is nil for another node.
 	Turn *compute.Turn
+	// Activity counts the connection's writes for the list of clients. It may be nil.
+	Activity *clienttable.Meter
 
 	// responseBytes counts the entries that withinLimit has built. tooLarge is set once the response may not grow.
 	responseBytes int

@@ -29,8 +29,15 @@ func ClientOperations(
 ) operation.Handlers {
 	handlers := operation.Handlers{}
 	operation.Handle(handlers, clientapi.ListClients, kmsg.ACLOperationDescribe,
-		func(_ context.Context, _ operation.Caller, q clientapi.ClientsQuery) (clientapi.Clients, error) {
-			return table.List(time.Now(), time.Duration(q.WindowSeconds)*time.Second), nil
+		func(_ context.Context, who operation.Caller, q clientapi.ClientsQuery) (clientapi.Clients, error) {
+			window := time.Duration(q.WindowSeconds) * time.Second
+			switch {
+			case q.Topic == "":
+				return table.List(time.Now(), window), nil
+			case !who.MaySee(q.Topic):
+				return clientapi.Clients{}, fmt.Errorf("this needs the permission DESCRIBE on the topic: %w", kerr.TopicAuthorizationFailed)
+			}
+			return table.ListWriters(time.Now(), window, q.Topic), nil
 		})
 	operation.Handle(handlers, clientapi.ListRebalances, operation.NoPermission,
 		func(ctx context.Context, who operation.Caller, q clientapi.RebalancesQuery) (clientapi.Rebalances, error) {

@@ -2,6 +2,7 @@
 //
 // A connection counts its requests in its own Meter. The Table empties the meters every Interval, when it is read, and when a
 // connection ends. A full table adds its lightest clients to one row for their user and host, and the lightest of those rows to one last row.
+// The bytes of records are counted once more for each client and topic, and the lightest of those rows are added up by topic.
 //
 // Invariants (tests cite them):
 //

@@ -1,6 +1,7 @@
 package clienttable
 
 import (
+	"strings"
 	"sync"
 
 	"github.com/kbroker/kbroker/internal/base/clientapi"
@@ -40,6 +41,18 @@ const meterSlots = 4
 type Meter struct {
 	mu      sync.Mutex
 	reading reading
+	// written has the bytes of records by client id and topic. It is emptied in place, so that a busy producer allocates nothing.
+	written map[destination]int64
+}
+
+// maxDestinations is how many topics a connection tells apart within an Interval. The rest count for the zero destination.
+const maxDestinations = 1000
+
+type destination struct{ clientID, topic string }
+
+type written struct {
+	destination
+	bytes int64
 }
 
 // reading is what a meter has counted since it was last emptied.
@@ -51,6 +64,8 @@ type reading struct {
 	slots [meterSlots]slot
 	// others has the counts of the client ids that have lost their slots.
 	others Counts
+	// written is set only by take.
+	written []written
 }
 
 type slot struct {
@@ -71,6 +86,22 @@ func (m *Meter) Count(from Sender, counts *Counts) {
 	defer m.mu.Unlock()
 	m.reading.sender, m.reading.used = from, true
 	m.reading.slotOf(from.ClientID).counts.add(counts)
+}
+
+// CountWrite adds the records that a request has for an existing topic.
+func (m *Meter) CountWrite(clientID, topic string, bytes int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.written == nil {
+		m.written = map[destination]int64{}
+	}
+	to := destination{clientID[:min(len(clientID), clientapi.MaxTextBytes+1)], topic} // One more byte shows that the id was cut.
+	if _, known := m.written[to]; !known && len(m.written) >= maxDestinations {
+		to = destination{}
+	} else if len(clientID) > len(to.clientID) {
+		to.clientID = strings.Clone(to.clientID)
+	}
+	m.written[to] += int64(bytes)
 }
 
 // slotOf returns the slot of a client id. A new id takes a free slot, or else the one with the fewest bytes.
@@ -96,6 +127,10 @@ func (m *Meter) take() reading {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	taken := m.reading
+	for to, bytes := range m.written {
+		taken.written = append(taken.written, written{to, bytes})
+	}
+	clear(m.written)
 	m.reading = reading{sender: taken.sender, used: taken.used}
 	return taken
 }

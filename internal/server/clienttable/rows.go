@@ -16,9 +16,15 @@ const (
 	maxSoftwareBytes = 64
 )
 
+// rowID names a row. Only the rows of writers have a topic.
+type rowID struct {
+	clientapi.Identity
+	topic string
+}
+
 // row is the recent activity of one identity.
 type row struct {
-	id          clientapi.Identity
+	id          rowID
 	software    []seenSoftware // the most recently seen is last
 	connections int            // as of the last time that all meters were read
 	lastSeen    time.Time
@@ -56,6 +62,20 @@ func (r *row) sum(from int64) (total Counts) {
 	return total
 }
 
+// rates averages the counts from an interval on.
+func (r *row) rates(from int64, seconds float64) clientapi.Client {
+	counts := r.sum(from)
+	rate := func(kind int) float64 { return float64(counts[kind]) / seconds }
+	c := clientapi.Client{
+		Identity: r.id.Identity, Connections: r.connections, LastSeen: r.lastSeen.UTC(),
+		BytesIn: rate(BytesIn), BytesOut: rate(BytesOut), Requests: rate(Requests), Errors: rate(Errors), ProducerIDs: rate(ProducerIDs),
+	}
+	for _, s := range r.software {
+		c.Software = append(c.Software, s.Software)
+	}
+	return c
+}
+
 func (r *row) isEmpty() bool { return r.connections == 0 && len(r.samples) == 0 }
 
 // noteSoftware forgets old software only when it sees some, because a client need not report it on each of its connections.
@@ -90,14 +110,14 @@ func (r *row) absorb(other *row) {
 
 // rowSet is a bounded set of rows.
 type rowSet struct {
-	rows  map[clientapi.Identity]*row
+	rows  map[rowID]*row
 	limit int
 	// overflow returns the row, outside this set, that takes the counts of a removed one.
-	overflow func(clientapi.Identity) *row
+	overflow func(rowID) *row
 }
 
 // find returns the row of an identity, and creates it if necessary. The row is valid until the next call.
-func (s *rowSet) find(id clientapi.Identity) *row {
+func (s *rowSet) find(id rowID) *row {
 	if r := s.rows[id]; r != nil {
 		return r
 	}

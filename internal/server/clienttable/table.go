@@ -1,6 +1,7 @@
 package clienttable
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"sync"
@@ -17,6 +18,9 @@ const (
 	// maxClients and maxHosts bound the rows of single clients, and those that sum up the other clients of a user and host.
 	maxClients = 10_000
 	maxHosts   = 1_000
+	// maxWriters and maxTopics do the same for the pairs of a client and a topic, and for the other writers of a topic.
+	maxWriters = 10_000
+	maxTopics  = 10_000
 )
 
 // Table holds the recent activity of a broker's clients. It is safe for concurrent use.
@@ -30,6 +34,9 @@ type Table struct {
 	mu             sync.Mutex
 	clients, hosts rowSet
 	rest           row
+	// These count the bytes of records once more, by topic.
+	writers, topics rowSet
+	unknownTopics   row
 	// interval numbers the interval in progress. starts has the beginnings of the kept ones, and ends with that one's.
 	interval int64
 	starts   []time.Time
@@ -37,15 +44,18 @@ type Table struct {
 
 // New returns a table that counts from now on.
 func New(now time.Time) *Table {
-	t := &Table{starts: []time.Time{now}, rest: row{id: clientapi.Identity{Others: true}}}
+	others := clientapi.Identity{Others: true}
+	t := &Table{starts: []time.Time{now}, rest: row{id: rowID{Identity: others}}}
 	t.open.meters = map[*Meter]struct{}{}
-	t.clients = rowSet{map[clientapi.Identity]*row{}, maxClients, t.othersOf}
-	t.hosts = rowSet{map[clientapi.Identity]*row{}, maxHosts, func(clientapi.Identity) *row { return &t.rest }}
+	t.clients = rowSet{map[rowID]*row{}, maxClients, t.othersOf}
+	t.hosts = rowSet{map[rowID]*row{}, maxHosts, func(rowID) *row { return &t.rest }}
+	t.writers = rowSet{map[rowID]*row{}, maxWriters, func(id rowID) *row { return t.topics.find(rowID{others, id.topic}) }}
+	t.topics = rowSet{map[rowID]*row{}, maxTopics, func(rowID) *row { return &t.unknownTopics }}
 	return t
 }
 
-func (t *Table) othersOf(id clientapi.Identity) *row {
-	return t.hosts.find(clientapi.Identity{User: id.User, Host: id.Host, Others: true})
+func (t *Table) othersOf(id rowID) *row {
+	return t.hosts.find(rowID{Identity: clientapi.Identity{User: id.User, Host: id.Host, Others: true}})
 }
 
 // Open adds the meter of a new connection.
@@ -62,19 +72,19 @@ func (t *Table) Close(now time.Time, m *Meter) {
 	t.open.Lock()
 	delete(t.open.meters, m)
 	t.open.Unlock()
-	if last := m.take(); last.used {
+	if last := m.take(); last.used || len(last.written) > 0 {
 		t.add(now, &last).add(t.interval, &Counts{}) // The empty sample keeps the row of a client that was idle before it left.
 	}
 }
 
 // add enters a reading, and returns the row to which its connection belongs.
 func (t *Table) add(now time.Time, r *reading) *row {
-	identify := func(clientID string) clientapi.Identity {
-		return clientapi.Identity{
+	identify := func(clientID string) rowID {
+		return rowID{Identity: clientapi.Identity{
 			User:     clientapi.Shorten(r.sender.User, clientapi.MaxTextBytes),
 			ClientID: clientapi.Shorten(clientID, clientapi.MaxTextBytes),
 			Host:     r.sender.Host,
-		}
+		}}
 	}
 	seen := func(found *row) *row {
 		found.lastSeen = now
@@ -89,6 +99,13 @@ func (t *Table) add(now time.Time, r *reading) *row {
 	if r.others[Requests] > 0 {
 		seen(t.othersOf(identify(""))).add(t.interval, &r.others)
 	}
+	for _, w := range r.written {
+		writer := &t.unknownTopics
+		if w.topic != "" {
+			writer = t.writers.find(rowID{identify(w.clientID).Identity, w.topic})
+		}
+		seen(writer).add(t.interval, &Counts{BytesIn: w.bytes})
+	}
 	return seen(t.clients.find(identify(r.sender.ClientID)))
 }
 
@@ -100,6 +117,16 @@ func (t *Table) eachRow(visit func(*row)) {
 		visit(r)
 	}
 	visit(&t.rest)
+}
+
+func (t *Table) eachWriter(visit func(*row)) {
+	for _, r := range t.writers.rows {
+		visit(r)
+	}
+	for _, r := range t.topics.rows {
+		visit(r)
+	}
+	visit(&t.unknownTopics)
 }
 
 // collect empties all meters, and counts the connections anew.
@@ -123,13 +150,16 @@ func (t *Table) Advance(now time.Time) {
 	t.starts = append(t.starts, now)
 	t.starts = t.starts[max(len(t.starts)-keptIntervals, 0):]
 	expired := t.interval - int64(keptIntervals)
-	t.eachRow(func(r *row) {
+	expire := func(r *row) {
 		r.samples = slices.DeleteFunc(r.samples, func(s sample) bool { return s.interval <= expired })
 		if r.isEmpty() {
-			delete(t.clients.rows, r.id)
-			delete(t.hosts.rows, r.id)
+			for _, set := range [...]*rowSet{&t.clients, &t.hosts, &t.writers, &t.topics} {
+				delete(set.rows, r.id)
+			}
 		}
-	})
+	}
+	t.eachRow(expire)
+	t.eachWriter(expire)
 }
 
 // List returns all rows in no order. Their rates cover the fewest intervals that include the window.
@@ -137,26 +167,40 @@ func (t *Table) List(now time.Time, window time.Duration) clientapi.Clients {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.collect(now)
+	from, seconds := t.cover(now, window)
+	list := clientapi.Clients{Seconds: seconds}
+	t.eachRow(func(r *row) {
+		if !r.isEmpty() {
+			list.Clients = append(list.Clients, r.rates(from, seconds))
+		}
+	})
+	return list
+}
+
+// ListWriters is List for the clients that have sent records to a topic. Their BytesIn has only those records.
+func (t *Table) ListWriters(now time.Time, window time.Duration, topic string) clientapi.Clients {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.collect(now)
+	from, seconds := t.cover(now, window)
+	list := clientapi.Clients{Seconds: seconds, LacksWriters: t.unknownTopics.sum(from)[BytesIn] > 0}
+	t.eachWriter(func(r *row) {
+		if r.id.topic != topic {
+			return
+		}
+		c := cmp.Or(t.clients.rows[rowID{Identity: r.id.Identity}], r).rates(from, seconds)
+		c.BytesIn = r.rates(from, seconds).BytesIn
+		list.Clients = append(list.Clients, c)
+	})
+	return list
+}
+
+// cover returns the first of the fewest intervals that include a window, and their length.
+func (t *Table) cover(now time.Time, window time.Duration) (from int64, seconds float64) {
 	from, start := t.interval, len(t.starts)-1
 	for start > 0 && now.Sub(t.starts[start]) < window {
 		from--
 		start--
 	}
-	list := clientapi.Clients{Seconds: max(now.Sub(t.starts[start]).Seconds(), 1)}
-	t.eachRow(func(r *row) {
-		if r.isEmpty() {
-			return
-		}
-		counts := r.sum(from)
-		rate := func(kind int) float64 { return float64(counts[kind]) / list.Seconds }
-		c := clientapi.Client{
-			Identity: r.id, Connections: r.connections, LastSeen: r.lastSeen.UTC(),
-			BytesIn: rate(BytesIn), BytesOut: rate(BytesOut), Requests: rate(Requests), Errors: rate(Errors), ProducerIDs: rate(ProducerIDs),
-		}
-		for _, s := range r.software {
-			c.Software = append(c.Software, s.Software)
-		}
-		list.Clients = append(list.Clients, c)
-	})
-	return list
+	return from, max(now.Sub(t.starts[start]).Seconds(), 1)
 }

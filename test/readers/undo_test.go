@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -17,18 +18,19 @@ func TestUndoKeepsATableRight(t *testing.T) {
 	if !*enabled {
 		t.Skip("run make tables")
 	}
+	const target = "t --partitioner java"
 	for _, software := range []kafka.Software{kafka.KBroker, kafka.ApacheKafka} {
 		t.Run(string(software), func(t *testing.T) {
 			started := kit.Start(t, kit.Workspace(t), kafka.Options{Nodes: 1, Software: software, Binary: *binary},
 				"log.cleaner.backoff.ms=200", "log.initial.task.delay.ms=0")
 			c := tableCluster{cluster: &cluster{Cluster: started}}
 			c.Run("topic create t -p 2 -c cleanup.policy=compact -c min.compaction.lag.ms=1d")
-			c.produce("t", 0, 1000, "good")
+			c.produce(target, 0, 1000, "good")
 			since := nextMillisecond()
-			c.produce("t --transactional-id deploy", 600, 1100, "bad")
-			c.produce("t", 0, 100, "-")
+			c.produce(target+" --transactional-id deploy", 600, 1100, "bad")
+			c.produce(target, 0, 100, "-")
 			until := nextMillisecond()
-			c.produce("t", 500, 650, "later")
+			c.produce(target, 500, 650, "later")
 			c.Await("the commit", func(context.Context) error {
 				_, err := c.Try("undo t --since %s --until %s", since, until)
 				return err
@@ -38,13 +40,13 @@ func TestUndoKeepsATableRight(t *testing.T) {
 			require.Contains(t, c.Run("undo t --since %s --until %s --execute --json", since, until), `"written": 0`)
 
 			since = nextMillisecond()
-			c.produce("t", 200, 300, "bad")
+			c.produce(target, 200, 300, "bad")
 			until = nextMillisecond()
 			c.Run("topic alter t -c min.compaction.lag.ms=0 -c max.compaction.lag.ms=1000 -c segment.ms=1000")
 			c.Await("a pass over the bad writes", func(context.Context) error {
-				c.produce("t", 2000, 2010, "later")
-				if _, err := c.Try("undo t --since %s --until %s", since, until); err == nil {
-					return errors.New("the earlier values are still there")
+				c.produce(target, 2000, 2010, "later")
+				if _, err := c.Try("undo t --since %s --until %s", since, until); !strings.Contains(fmt.Sprint(err), "exit status 4") {
+					return errors.Join(errors.New("the earlier values are still there"), err)
 				}
 				return nil
 			})

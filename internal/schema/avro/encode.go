@@ -9,7 +9,8 @@ import (
 )
 
 // Encode returns the binary encoding of a document in Avro's JSON encoding, in which a decimal is a number. A union's value may also
-// stand without the name of its branch, and a field that has a default may be missing. A value that its type cannot hold is refused.
+// stand without the name of its branch, a date or a time may be written as Logical shows it, and a field that has a default may be missing.
+// A value that its type cannot hold is refused.
 func (s *Schema) Encode(document []byte) ([]byte, error) {
 	v, err := jsontree.ParseDocument(string(document))
 	if err != nil {
@@ -64,7 +65,8 @@ func (n *node) takes(v *jsontree.Value) bool {
 	case "boolean":
 		return v.Is(jsontree.Bool)
 	case "int", "long":
-		return v.Is(jsontree.Number)
+		_, isTime := n.timeOf(v)
+		return v.Is(jsontree.Number) || isTime
 	case "float", "double":
 		_, named := namedFloat(v)
 		return v.Is(jsontree.Number) || named

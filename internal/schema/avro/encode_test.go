@@ -95,3 +95,28 @@ func TestBareValuesTakeABranchThatHoldsThem(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, `[{"int":1},{"float":0.5},{"double":4294967297},{"string":"NaN"}]`, string(decoded))
 }
+
+func TestTimesAreTakenAsTheyAreShown(t *testing.T) {
+	for _, c := range []struct{ kind, logicalType, text, number string }{
+		{"int", "date", "1970-01-02", "1"},
+		{"int", "date", "1969-07-20", "-165"},
+		{"int", "time-millis", "01:00:00.5", "3600500"},
+		{"long", "timestamp-millis", "1970-01-01T02:00:01.5+02:00", "1500"},
+		{"long", "timestamp-micros", "1969-12-31T23:59:59.999999Z", "-1"},
+		{"long", "timestamp-millis", "1970-01-01T00:00:00.0001Z", ""},
+		{"long", "timestamp-nanos", "9999-01-01T00:00:00Z", ""},
+		{"int", "date", "1970-02-30", ""},
+		{"int", "other", "1970-01-02", ""},
+	} {
+		s := parse(t, record(`{'name':'f','type':['null',{'type':'`+c.kind+`','logicalType':'`+c.logicalType+`'}]}`))
+		got, err := s.Encode([]byte(`{"f":"` + c.text + `"}`))
+		if c.number == "" {
+			assert.ErrorContains(t, err, "does not allow", c.text)
+			continue
+		}
+		require.NoError(t, err, c.text)
+		want, err := s.Encode([]byte(`{"f":` + c.number + `}`))
+		require.NoError(t, err)
+		assert.Equal(t, want, got, c.text)
+	}
+}

@@ -1,6 +1,9 @@
 package avro
 
-import "github.com/kbroker/kbroker/internal/schema/logical"
+import (
+	"github.com/kbroker/kbroker/internal/schema/jsontree"
+	"github.com/kbroker/kbroker/internal/schema/logical"
+)
 
 // Logical describes the JSON that Decode returns.
 func (s *Schema) Logical() logical.Type { return logicalNode{s.root} }
@@ -20,6 +23,14 @@ func (n logicalNode) Meaning() logical.Meaning {
 	}
 	m.Latin1 = true
 	return m
+}
+
+// timeOf returns the number for the text of a date or a time, if that is the type's meaning.
+func (n *node) timeOf(v *jsontree.Value) (int64, bool) {
+	if !v.Is(jsontree.String) {
+		return 0, false
+	}
+	return logicalNode{n}.Meaning().ParseTime(v.Text)
 }
 
 func (n logicalNode) Member(position int, name string) logical.Type {

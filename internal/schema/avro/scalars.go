@@ -24,7 +24,10 @@ func (e *encoder) scalar(n *node, v *jsontree.Value) []source.Reason {
 			e.out[len(e.out)-1] = 1
 		}
 	case "int", "long":
-		number, ok := integer(v.Text)
+		number, ok := n.timeOf(v)
+		if !ok {
+			number, ok = integer(v.Text)
+		}
 		if !ok || n.kind == "int" && number != int64(int32(number)) {
 			return mismatch(n, v)
 		}

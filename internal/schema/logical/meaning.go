@@ -139,6 +139,26 @@ func (m Meaning) formatTime(digits string) string {
 	return time.Unix(seconds, nanos).UTC().Format(layout)
 }
 
+// ParseTime is the reverse of the conversion of a date or a time. It refuses a time that is more precise than the unit.
+func (m Meaning) ParseTime(text string) (count int64, ok bool) {
+	layout := map[Kind]string{Date: time.DateOnly, Timestamp: time.RFC3339Nano, TimeOfDay: time.TimeOnly}[m.Kind]
+	t, err := time.Parse(layout, text)
+	if layout == "" || err != nil {
+		return 0, false
+	}
+	const secondsPerDay = 24 * 60 * 60
+	seconds, nanos := t.Unix(), int64(t.Nanosecond())
+	if m.Kind == Date {
+		return seconds / secondsPerDay, true
+	}
+	if m.Kind == TimeOfDay {
+		seconds = int64(t.Hour()*3600 + t.Minute()*60 + t.Second())
+	}
+	total := big.NewInt(seconds)
+	total.Mul(total, big.NewInt(int64(time.Second/m.Unit))).Add(total, big.NewInt(nanos/int64(m.Unit)))
+	return total.Int64(), total.IsInt64() && nanos%int64(m.Unit) == 0
+}
+
 // FormatDecimal takes a big-endian number in two's complement, and how many of its digits follow the point. It returns nothing if
 // there are no bytes or too many digits.
 func FormatDecimal(unscaled []byte, scale int) string {

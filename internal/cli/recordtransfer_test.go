@@ -223,7 +223,7 @@ func TestCopyAndJSONKeepEverything(t *testing.T) {
 	s.fails(command.ExitUsage, "the same topic", "", "copy t t --append")
 	s.fails(command.ExitUsage, "--to-bootstrap is empty", "", "copy t u --to-bootstrap=")
 	s.fails(command.ExitFailed, "--repartition", "", "copy t narrow")
-	s.fails(command.ExitFailed, "line 1: topic narrow has no partition 2", dump, "produce narrow --format json")
+	s.fails(command.ExitFailed, "line 1: topic narrow has no partition 2", `{"partition":2,"value":"v"}`, "produce narrow --format json")
 	s.pipe(dump, "produce narrow --format json --partition -1 --allow-expiry")
 	require.Contains(t, s.pipe("", "copy t narrow --repartition --append --allow-expiry").err, "wrote 3 records")
 }
@@ -251,4 +251,13 @@ func TestCopyLeavesOutALimitThatAdmitsFewerTimestamps(t *testing.T) {
 	s.pipe("", "topic create t --config message.timestamp.after.max.ms=1000")
 	s.pipe("", "copy t u")
 	require.NotContains(t, s.pipe("", "topic describe u --json").out, "message.timestamp.after.max.ms")
+}
+
+func TestRecordsFromMorePartitionsAreAllWritten(t *testing.T) {
+	s := shellFor(t, fake(t, kfake.SeedTopics(1, "t")))
+	const page = `{"partition":0,"offset":0,"key":"a","value":"1"}
+{"partition":2,"offset":0,"key":"b","value":"2"}
+{"partition":1,"offset":7,"key":"c","value":"3"}`
+	require.Equal(t, 1, strings.Count(s.pipe(page, "produce t --format json").err, "placed by key"))
+	require.Equal(t, "1\n2\n3\n", s.ok("consume", "t", "--until", "end"))
 }

@@ -149,7 +149,7 @@ func TestOutputOfKcatIsInput(t *testing.T) {
 			var rec kgo.Record
 			require.NoError(t, source.read(&rec))
 			require.Equal(t, kgo.Record{
-				Partition: 2, Timestamp: time.UnixMilli(1700000000000), Key: []byte("k"), Value: []byte("v"),
+				Partition: 2, Offset: readElsewhere, Timestamp: time.UnixMilli(1700000000000), Key: []byte("k"), Value: []byte("v"),
 				Headers: []kgo.RecordHeader{{Key: "h", Value: []byte("1")}, {Key: "h"}},
 			}, rec)
 		}

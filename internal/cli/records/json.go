@@ -126,6 +126,9 @@ func (f jsonFields) takeBytes(name string) ([]byte, error) {
 	return jsonBytes(name, f.take(name), binary)
 }
 
+// readElsewhere is the Offset of a record whose input says at which offset it was read. Its partition is that of the other topic.
+const readElsewhere = -1
+
 // fill takes the fields of a recordjson.Record or of kcat -J, and leaves the unknown ones.
 func (f jsonFields) fill(rec *kgo.Record) (err error) {
 	if f["value"] == nil && f["payload"] != nil { // kcat's name
@@ -133,6 +136,9 @@ func (f jsonFields) fill(rec *kgo.Record) (err error) {
 	}
 	if f["timestamp"] == nil && string(f["ts"]) != "-1" {
 		f["timestamp"] = f.take("ts")
+	}
+	if f["offset"] != nil {
+		rec.Offset = readElsewhere
 	}
 	for _, ignored := range []string{"topic", "offset", "tstype", "ts", "broker"} {
 		delete(f, ignored)

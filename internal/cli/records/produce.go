@@ -157,14 +157,22 @@ func (r *transfer) produce(ctx context.Context, f *produceFlags, topic string) e
 		if typed {
 			_ = output.Say(r.Err, "one record per line; Ctrl-D ends") // a lost hint does not fail the command
 		}
-		expiry := newExpiryGuard(reading, w)
+		expiry, moved := newExpiryGuard(reading, w), false
 		err := source.each(reading, func(rec *kgo.Record) error {
 			decorate(rec)
 			if err := encode(rec); err != nil {
 				return err
 			}
 			if err := w.checkPartition(rec.Partition); err != nil {
-				return fmt.Errorf("%w; --partition -1 chooses by key", err)
+				if rec.Offset != readElsewhere {
+					return fmt.Errorf("%w; --partition -1 chooses by key", err)
+				}
+				// Earlier records are written already, so a refusal would leave half of the file in the topic.
+				rec.Partition = anyPartition
+				if !moved {
+					moved = true
+					r.Warnf("%v, so such records are placed by key; --partition -1 does that for all", err)
+				}
 			}
 			if err := checkTimestamp(rec.Timestamp); err != nil {
 				return err

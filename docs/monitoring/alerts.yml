@@ -241,6 +241,34 @@ groups:
           summary: "Group {{ $labels.group }} is falling behind on {{ $labels.topic }}."
           description: kbroker group describe shows its members and partitions. Delete the group if it is abandoned.
 
+      # The first part finds a partition in which records wait while its commit stands still. Without a commit, only new records count,
+      # because a group may have begun at the end. The second part leaves out a group that has only browsed. It wants one that has members,
+      # or that in the last day has committed for a while, or had read everything and is now far behind. The alert lasts until the group moves.
+      - alert: KbrokerConsumerStalled
+        expr: >-
+          max by (job, group, topic) (kbroker_consumer_lag)
+          and on (job, group, topic) (
+            min by (job, group, topic, partition) (min_over_time(kbroker_consumer_partition_lag[10m])) > 0
+            and max by (job, group, topic, partition) (changes(kbroker_consumer_committed_offset[10m])) == 0
+            or min by (job, group, topic, partition) (min_over_time(kbroker_consumer_partition_lag[10m]))
+            > min by (job, group, topic, partition) (min_over_time(kbroker_consumer_partition_lag[1d:5m]))
+            unless on (job, group, topic, partition) kbroker_consumer_committed_offset
+          )
+          and on (job, group, topic) (
+            kbroker_consumer_subscribed == 1
+            or on (job, group, topic)
+            changes(sum by (job, group, topic) (max by (job, group, topic, partition) (kbroker_consumer_committed_offset))[1d:5m]) >= 4
+            or on (job, group, topic)
+            kbroker_consumer_lag > 10000 and on (job, group, topic) min_over_time(kbroker_consumer_lag[1d]) == 0
+            or on (job, group, topic)
+            ALERTS{alertname="KbrokerConsumerStalled", alertstate="firing"}
+          )
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} has stopped committing in {{ $labels.topic }}, and has a lag of {{ $value | humanize }}."
+          description: Start or restart its consumers; kbroker group describe shows the partitions. Delete the group if it is abandoned.
+
       - alert: KbrokerServerErrors
         expr: sum by (job, instance, error) (rate(kbroker_request_errors_total{error=~"UNKNOWN_SERVER_ERROR|KAFKA_STORAGE_ERROR|CORRUPT_MESSAGE"}[5m])) > 0
         for: 10m

@@ -63,6 +63,17 @@ type Placement struct {
 	Replicas, InSync []int32
 }
 
+// SilentAmong returns the replicas in sync whose brokers do not answer. If there are any, the metadata are about to change, or cannot
+// change for lack of a controller, so the state of the partition is unknown. broker returns nil for an unknown id.
+func SilentAmong(inSync []int32, broker func(id int32) *Broker) (silent []int32) {
+	for _, id := range inSync {
+		if b := broker(id); b == nil || b.State != BrokerUp {
+			silent = append(silent, id)
+		}
+	}
+	return silent
+}
+
 // Placements returns the partitions of all topics in order. It bypasses the client's metadata cache, so it can be polled.
 func (c *Client) Placements(ctx context.Context) ([]Placement, error) {
 	resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, c.Kgo)
@@ -134,6 +145,15 @@ func (c *Client) Cluster(ctx context.Context) (*Cluster, error) {
 		cluster.Brokers = append(cluster.Brokers, *brokers[id])
 	}
 	return cluster, ctx.Err()
+}
+
+// BrokerStates returns the registered brokers by id. It costs less than Cluster, because it does not count their partitions.
+func BrokerStates(ctx context.Context, c *Client) (map[int32]*Broker, error) {
+	resp, err := c.Nodes(ctx, true)
+	if err != nil {
+		return nil, err
+	}
+	return c.probeBrokers(ctx, resp.Brokers), nil
 }
 
 // probeBrokers finds out the state of each broker. A dead broker stays listed as alive until the controller fences it, and for

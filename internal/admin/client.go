@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -30,14 +31,17 @@ type Client struct {
 	// Rights keeps the client from asking for optional parts of a result that the user would be denied. It may be nil.
 	Rights *Rights
 
+	incomplete  *atomic.Bool   // shared with the copies of the client
 	controllers *controllerSet // nil unless UseControllers was called
 	forwarder   kmsg.Requestor // nil unless the client comes from AroundUnreachable
 }
 
 // New wraps a client, which the caller still has to close. It is cheap enough to call for each question.
-func New(cl *kgo.Client) *Client { return &Client{Kgo: cl, Kadm: kadm.NewClient(cl)} }
+func New(cl *kgo.Client) *Client {
+	return &Client{Kgo: cl, Kadm: kadm.NewClient(cl), incomplete: new(atomic.Bool)}
+}
 
-// Warnf tells Warn what a result lacks.
+// Warnf gives Warn a sentence about a result.
 func (c *Client) Warnf(format string, a ...any) {
 	if c.Warn != nil {
 		c.Warn(fmt.Sprintf(format, a...))

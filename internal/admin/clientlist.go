@@ -85,7 +85,7 @@ func ListClients(ctx context.Context, c *Client, window time.Duration, by Client
 	indexes := map[clientapi.Identity]int{}
 	for i, b := range nodes.Brokers {
 		if errs[i] != nil {
-			c.Warnf("clients are missing: %v", errs[i])
+			Lackf(c, "clients are missing: %v", errs[i])
 			list.Missing = append(list.Missing, MissingBroker{b.NodeID, errs[i].Error()})
 			continue
 		}

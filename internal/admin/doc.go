@@ -8,7 +8,7 @@
 // Invariants:
 //
 //  1. A broker that is down does not fail a question that the others can answer. The result has what they know, unknown
-//     numbers are -1, and Client.Warn is told what is missing.
+//     numbers are -1, and Lackf is told what is missing. A sum is a Figure, so it is unknown if one of its parts is.
 //  2. The JSON field names are released: scripts depend on them. Lists are sorted, and an empty one encodes as [].
 //  3. The number of requests depends on the number of brokers, not on that of topics or groups.
 //  4. A call ends when its context does. A request to several brokers takes at most half of the time that is left.

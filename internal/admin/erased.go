@@ -161,7 +161,7 @@ func (c *Client) CountErased(ctx context.Context, topics []Topic) {
 	}
 	counts, err := c.erasedCounts(ctx, topics[0].Partitions)
 	if err != nil && !errors.Is(err, ErrNoRecordErasure) {
-		c.Warnf("the numbers of erased records are missing: %v", err)
+		Lackf(c, "the numbers of erased records are missing: %v", err)
 	}
 	for _, t := range topics {
 		for i := range t.Partitions {

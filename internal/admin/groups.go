@@ -56,7 +56,8 @@ type Group struct {
 	// AssignmentEpoch is the epoch of the target assignment of a consumer or share group.
 	AssignmentEpoch int32         `json:"-"`
 	Coordinator     int32         `json:"coordinator"`
-	Lag             int64         `json:"lag"` // over all partitions with a commit
+	Lag             int64         `json:"lag"` // -1: unknown
+	AtLeast         LowerBounds   `json:"atLeast,omitempty"`
 	Members         []GroupMember `json:"members"`
 	Partitions      []GroupOffset `json:"partitions"`
 	// Rebalances is nil until the caller stores the result of RebalancesOf.
@@ -89,6 +90,10 @@ type GroupOffset struct {
 	End       int64  `json:"endOffset"`
 	Lag       int64  `json:"lag"` // -1: unknown
 	Member    string `json:"member,omitempty"`
+}
+
+func (o *GroupOffset) key() model.TopicPartition {
+	return model.TopicPartition{Topic: o.Topic, Partition: o.Partition}
 }
 
 // ErrNoGroup means that a group has neither members nor committed offsets.
@@ -141,16 +146,15 @@ func (c *Client) DescribeGroups(ctx context.Context, names ...string) ([]*Group,
 		}
 		groups = append(groups, g)
 	}
+	var starts, ends kadm.ListedOffsets
 	if len(topics) > 0 {
-		starts, ends, err := OffsetRanges(ctx, c.Kadm, lists.SortedKeys(topics))
-		if err != nil {
+		var err error
+		if starts, ends, err = OffsetRanges(ctx, c.Kadm, lists.SortedKeys(topics)); err != nil {
 			return nil, err
 		}
-		c.WarnMissing("offsets", failedOffsets(ends))
-		for _, g := range groups {
-			g.computeLag(starts, ends)
-		}
+		c.WarnMissing("offsets", FailedOffsets(ends))
 	}
+	computeLag(ctx, c, groups, starts, ends)
 	return groups, errors.Join(errs...)
 }
 
@@ -172,22 +176,6 @@ func (g *Group) listPartitions(committed kadm.OffsetResponses) {
 			o.Committed = at.At
 		}
 		g.Partitions = append(g.Partitions, o)
-	}
-}
-
-// computeLag compares what the group has committed with where the partitions end.
-func (g *Group) computeLag(starts, ends kadm.ListedOffsets) {
-	g.Lag = 0
-	for i := range g.Partitions {
-		o := &g.Partitions[i]
-		o.Start, o.End = OffsetOf(starts, o.Topic, o.Partition), OffsetOf(ends, o.Topic, o.Partition)
-		if o.Committed >= 0 && o.End >= 0 {
-			// A share group reports its own lag, which leaves out finished records but not deleted ones.
-			if behind := max(o.End-max(o.Committed, o.Start), 0); g.Type != ShareGroup || o.Lag < 0 || o.Lag > behind {
-				o.Lag = behind
-			}
-			g.Lag += o.Lag
-		}
 	}
 }
 

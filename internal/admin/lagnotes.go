@@ -19,11 +19,11 @@ const (
 )
 
 // ExplainLag returns a sentence for each thing that a group's lag does not show: records that were deleted before the group read them,
-// and the open transactions at which it has to wait.
+// commits beyond the end, and the open transactions at which it has to wait.
 func ExplainLag(ctx context.Context, c *Client, g *Group) []string {
 	ctx, cancel := context.WithTimeout(ctx, lagNotesTimeout)
 	defer cancel()
-	return append(deletedUnread(g), blockingTransactions(ctx, c, g)...)
+	return slices.Concat(deletedUnread(g), beyondTheEnd(g), blockingTransactions(ctx, c, g))
 }
 
 // deletedUnread gives an upper bound, because some of the offsets may have been markers or gaps.
@@ -41,6 +41,20 @@ func deletedUnread(g *Group) []string {
 	}
 	return []string{fmt.Sprintf("records of %s were deleted before the group read them (up to %d); the lag does not count them",
 		AbridgePartitions(partitions), offsets)}
+}
+
+func beyondTheEnd(g *Group) []string {
+	var partitions []string
+	for _, p := range g.Partitions {
+		if p.End >= 0 && p.Committed > p.End {
+			partitions = append(partitions, PartitionName(p.Topic, p.Partition))
+		}
+	}
+	if len(partitions) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("the group has committed beyond the end of %s, so it will skip records or start over; "+
+		"kbroker group reset moves its offsets", AbridgePartitions(partitions))}
 }
 
 func blockingTransactions(ctx context.Context, c *Client, g *Group) (notes []string) {
@@ -86,6 +100,13 @@ type transactionStop struct {
 	reached bool
 }
 
+// hasReached reports whether the group stands right before an offset. Most clients commit the offset after their last record, where the
+// marker of the previous transaction may lie.
+func (o *GroupOffset) hasReached(offset int64) bool {
+	position := max(o.Committed, o.Start, 0)
+	return position <= offset && offset <= position+1
+}
+
 // stopsAhead leaves out the transactions that the group has passed, because it then reads uncommitted records.
 func stopsAhead(ctx context.Context, c *Client, g *Group) map[model.TopicPartition]transactionStop {
 	var behind kadm.TopicsSet
@@ -102,8 +123,7 @@ func stopsAhead(ctx context.Context, c *Client, g *Group) map[model.TopicPartiti
 	for _, p := range g.Partitions {
 		position := max(p.Committed, p.Start, 0)
 		if at := OffsetOf(stable, p.Topic, p.Partition); position <= at && at < p.End {
-			// Most clients commit the offset after their last record, where the marker of the previous transaction may lie.
-			stops[model.TopicPartition{Topic: p.Topic, Partition: p.Partition}] = transactionStop{offset: at, reached: at-position <= 1}
+			stops[model.TopicPartition{Topic: p.Topic, Partition: p.Partition}] = transactionStop{offset: at, reached: p.hasReached(at)}
 		}
 	}
 	return stops
@@ -128,4 +148,51 @@ func describeOwners(ctx context.Context, c *Client, open []OpenTransaction) map[
 		owners[model.TopicPartition{Topic: t.Topic, Partition: t.Partition}] = names[t.ProducerID]
 	}
 	return owners
+}
+
+// blockingAfter keeps the short transactions of a running application out of FindBlockedGroups.
+const blockingAfter = 5 * time.Second
+
+// FindBlockedGroups sets Blocks in the transactions at whose first record a group stands.
+func FindBlockedGroups(ctx context.Context, c *Client, transactions []Transaction) error {
+	var in kadm.TopicsSet
+	byProducer := map[int64]*Transaction{}
+	for i, t := range transactions {
+		if t.State != "Ongoing" || time.Since(t.Started.Time) < blockingAfter {
+			continue
+		}
+		byProducer[t.ProducerID] = &transactions[i]
+		for topic, partitions := range t.Partitions {
+			if c.Rights.OnTopic(ctx, kadm.OpRead, topic) {
+				in.Add(topic, partitions...)
+			}
+		}
+	}
+	if len(in) == 0 {
+		return nil
+	}
+	open, err := c.openTransactions(ctx, in, 0)
+	if err != nil {
+		return err
+	}
+	openIn := map[model.TopicPartition][]OpenTransaction{}
+	for _, o := range open {
+		tp := model.TopicPartition{Topic: o.Topic, Partition: o.Partition}
+		openIn[tp] = append(openIn[tp], o)
+	}
+	listed, err := c.Groups(ctx, nil, nil)
+	if err != nil {
+		return err
+	}
+	groups, err := c.GroupPositions(ctx, c.Rights.DescribableGroups(ctx, listed))
+	for _, g := range groups {
+		for _, p := range g.Partitions {
+			for _, o := range openIn[p.key()] {
+				if t := byProducer[o.ProducerID]; t != nil && p.hasReached(o.StartOffset) && !slices.Contains(t.Blocks, g.Group) {
+					t.Blocks = append(t.Blocks, g.Group)
+				}
+			}
+		}
+	}
+	return err
 }

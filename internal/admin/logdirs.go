@@ -193,7 +193,7 @@ func (c *Client) LogDirsOf(ctx context.Context, brokers ...int32) ([]LogDir, err
 	wanted := func(id int32) bool { return len(brokers) == 0 || slices.Contains(brokers, id) }
 	for _, b := range cluster.Brokers {
 		if b.State == BrokerFenced && wanted(b.ID) {
-			c.Warnf("log directories are missing: broker %d is down", b.ID)
+			Lackf(c, "log directories are missing: broker %d is down", b.ID)
 		}
 	}
 	dirs, err := c.LogDirs(ctx)

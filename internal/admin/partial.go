@@ -146,8 +146,8 @@ func (g PartitionErrors) Add(topic string, partition int32, reason error) {
 	}
 }
 
-// failedOffsets returns the partitions whose offsets could not be listed.
-func failedOffsets(listed kadm.ListedOffsets) PartitionErrors {
+// FailedOffsets returns the partitions whose offsets could not be listed.
+func FailedOffsets(listed kadm.ListedOffsets) PartitionErrors {
 	g := PartitionErrors{}
 	for _, topic := range lists.SortedKeys(listed) {
 		for _, p := range lists.SortedKeys(listed[topic]) {
@@ -173,7 +173,7 @@ const maxListed = 10
 // WarnMissing gives one warning for each reason. what is a plural noun.
 func (c *Client) WarnMissing(what string, g PartitionErrors) {
 	for _, reason := range lists.SortedKeys(g) {
-		c.Warnf("%s of %s are missing: %s", what, AbridgePartitions(g[reason]), reason)
+		Lackf(c, "%s of %s are missing: %s", what, AbridgePartitions(g[reason]), reason)
 	}
 }
 
@@ -208,7 +208,7 @@ func (c *Client) tolerateShards(what string, err error) error {
 		return err
 	}
 	for _, shard := range shards.Errs {
-		c.Warnf("%s may be missing: %v", what, NoAnswer(shard.Broker, shard.Err))
+		Lackf(c, "%s may be missing: %v", what, NoAnswer(shard.Broker, shard.Err))
 	}
 	return nil
 }

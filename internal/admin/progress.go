@@ -12,7 +12,7 @@ import (
 // Progress is how far producers and consumers have come, in all topics and groups that the user may describe.
 type Progress struct {
 	Topics []TopicProgress
-	// Groups have only their name, type, partitions and lag.
+	// Groups have only their name, type, state, partitions and lag. A group that has never had members has no state.
 	Groups []*Group
 	// AllGroups is false if a coordinator did not answer, so that Groups may lack some.
 	AllGroups bool
@@ -51,9 +51,7 @@ func (c *Client) Progress(ctx context.Context) (*Progress, error) {
 		}
 		p.Topics = append(p.Topics, TopicProgress{SummaryOf(&t).ID, offsets})
 	}
-	for _, g := range p.Groups {
-		g.computeLag(starts, ends)
-	}
+	computeLag(ctx, c, p.Groups, starts, ends)
 	return p, nil
 }
 
@@ -79,6 +77,9 @@ func (c *Client) GroupPositions(ctx context.Context, listed []GroupSummary) ([]*
 	var errs []error
 	for _, l := range listed {
 		g := &Group{Group: l.Group, Type: strings.ToLower(l.Type)}
+		if l.Protocol != "" {
+			g.State = l.State
+		}
 		err := committed[l.Group].Err
 		if g.Type == ShareGroup {
 			var offsets kadm.ShareOffsets

@@ -54,7 +54,7 @@ func (c *Client) CountRecords(ctx context.Context, leaders *LookupBrokers, parti
 	}
 	brokers, err := c.Kadm.ListBrokers(ctx)
 	if err != nil {
-		c.Warnf("the numbers of records are missing: %v", err)
+		Lackf(c, "the numbers of records are missing: %v", err)
 	}
 	errs := make([]error, len(brokers))
 	var wg sync.WaitGroup
@@ -64,7 +64,7 @@ func (c *Client) CountRecords(ctx context.Context, leaders *LookupBrokers, parti
 	wg.Wait()
 	for i, err := range errs {
 		if err != nil && !errors.Is(err, peer.ErrUnsupported) {
-			c.Warnf("some numbers of records are missing: %v", NoAnswer(brokers[i], err))
+			Lackf(c, "some numbers of records are missing: %v", NoAnswer(brokers[i], err))
 		}
 	}
 }

@@ -129,7 +129,7 @@ func (c *Client) askAllForTier(ctx context.Context, topics []string) (answered [
 		case errors.Is(err, kerr.ClusterAuthorizationFailed), !slices.Contains(errs, nil):
 			return nil, err
 		default:
-			c.Warnf("details of tiered storage may be missing: %v", err)
+			Lackf(c, "details of tiered storage may be missing: %v", err)
 		}
 	}
 	return answered, nil
@@ -179,7 +179,7 @@ func (c *Client) TierSizes(ctx context.Context, topics []string) map[model.Topic
 	d, err := c.DescribeTier(ctx, topics...)
 	if err != nil {
 		if !errors.Is(err, kerr.ClusterAuthorizationFailed) && !errors.Is(err, ErrNoTierRequest) {
-			c.Warnf("the sizes in tiered storage are missing: %v", err)
+			Lackf(c, "the sizes in tiered storage are missing: %v", err)
 		}
 		return nil
 	}

@@ -123,7 +123,7 @@ func (c *Client) DescribeTopics(ctx context.Context, names ...string) ([]Topic, 
 	if err != nil {
 		return nil, err
 	}
-	c.WarnMissing("offsets", failedOffsets(ends))
+	c.WarnMissing("offsets", FailedOffsets(ends))
 	sizes := c.TierSizes(ctx, slices.DeleteFunc(found, func(topic string) bool { return !config.AsksForTier(configs[topic]) }))
 	out := make([]Topic, 0, len(topics))
 	for _, t := range topics {

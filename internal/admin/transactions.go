@@ -28,6 +28,8 @@ type Transaction struct {
 	Started       Time   `json:"started,omitzero"`
 	// Partitions are those that still wait for the transaction's marker, by topic.
 	Partitions map[string][]int32 `json:"partitions"`
+	// Blocks lists the groups that wait for the transaction if they use read_committed. FindBlockedGroups sets it.
+	Blocks []string `json:"blocks,omitempty"`
 }
 
 // Transactions describes transactional ids, or all if none is named. It returns those that it found, and an error that names
@@ -51,7 +53,7 @@ func (c *Client) Transactions(ctx context.Context, ids ...string) ([]Transaction
 		case t.Err == nil:
 			out = append(out, Transaction{
 				t.TxnID, t.State, t.Coordinator, t.ProducerID, t.ProducerEpoch, t.TimeoutMillis, TimeOf(t.StartTimestamp),
-				partitionLists(t.Topics),
+				partitionLists(t.Topics), nil,
 			})
 		case !errors.Is(t.Err, kerr.TransactionalIDNotFound):
 			errs = append(errs, Refused("transactional id "+t.TxnID, t.Err, ""))

@@ -90,6 +90,9 @@ func (q offsetQuery) offset() ListedOffset {
 	none := ListedOffset{Offset: model.NoOffset, Timestamp: model.NoTimestamp, LeaderEpoch: model.NoEpoch}
 	switch ts {
 	case latestOffset:
+		if q.p.RecordsEnd {
+			q.upper = recordsEnd(q.r.log(), q.upper)
+		}
 		return ListedOffset{Offset: q.upper, Timestamp: model.NoTimestamp, LeaderEpoch: q.r.log().LatestEpoch()}
 	case earliestOffset:
 		return q.listed(q.r.log().LogStartOffset())

@@ -161,6 +161,8 @@ type ListOffsetsPartition struct {
 	CurrentLeaderEpoch int32
 	// MaxOffsets bounds ListedOffset.SegmentOffsets.
 	MaxOffsets int32
+	// RecordsEnd changes the latest offset as private.AskForRecordsEnd says.
+	RecordsEnd bool
 
 	searched reader.TimeSearch // how far the tier was searched
 }

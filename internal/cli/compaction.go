@@ -69,7 +69,7 @@ func showCompaction(r *command.Remote, partitions []compaction.Partition, missin
 	if len(partitions) == 0 && len(missing) == 0 {
 		return output.Say(r.Err, "no compacted partitions")
 	}
-	for _, sentence := range compactionDelays(partitions, missing) {
+	for _, sentence := range compaction.Delays(partitions, missing) {
 		if err := output.Say(r.Out, "%s", sentence); err != nil {
 			return err
 		}

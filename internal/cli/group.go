@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 
 	"github.com/spf13/cobra"
 
@@ -33,11 +32,11 @@ func groupList(o command.Options) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if len(out) == 0 {
+				return showNone(r, a, "groups")
+			}
 			if r.JSON {
 				return output.WriteJSON(r.Out, out)
-			}
-			if len(out) == 0 {
-				return output.Say(r.Err, "no groups")
 			}
 			tab := output.NewTable(r.Out, "GROUP", "STATE", "TYPE", "PROTOCOL", "COORDINATOR")
 			for _, g := range out {
@@ -47,6 +46,19 @@ func groupList(o command.Options) *cobra.Command {
 		})
 	}
 	return c
+}
+
+// showNone prints an empty list. If a part of the cluster could not be asked, the list is unknown instead, which is null in JSON.
+func showNone(r *command.Remote, a *admin.Client, what string) error {
+	switch {
+	case r.JSON && admin.IsIncomplete(a):
+		return output.WriteJSON(r.Out, nil)
+	case r.JSON:
+		return output.WriteJSON(r.Out, []any{})
+	case admin.IsIncomplete(a):
+		return output.Say(r.Err, "it is unknown whether there are %s, because a part of the cluster does not answer", what)
+	}
+	return output.Say(r.Err, "no %s", what)
 }
 
 func groupDescribe(o command.Options) *cobra.Command {
@@ -81,21 +93,13 @@ func groupDescribe(o command.Options) *cobra.Command {
 	return c
 }
 
-// formatLag says how far the group is behind, and of how many partitions that is not known: it would else look as if it were at the end.
+// formatLag says how far the group is behind, and of how many partitions that is not known.
 func formatLag(d *admin.Group) string {
-	unknown := 0
-	for _, p := range d.Partitions {
-		if p.Lag < 0 {
-			unknown++
-		}
+	lag := d.TotalLag()
+	if lag.Unknown == 0 || lag.Sum == 0 {
+		return lag.String()
 	}
-	switch unknown {
-	case 0:
-		return strconv.FormatInt(d.Lag, 10)
-	case len(d.Partitions):
-		return "unknown"
-	}
-	return fmt.Sprintf("%d, unknown for %s", d.Lag, output.Plural(unknown, "partition"))
+	return fmt.Sprintf("%s, unknown for %s", lag, output.Plural(lag.Unknown, "partition"))
 }
 
 func showGroups(r *command.Remote, details []compaction.Group, members bool) error {

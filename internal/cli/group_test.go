@@ -55,12 +55,9 @@ func TestLagThatIsNotKnownIsNotZero(t *testing.T) {
 		{nil, "lag 0\n"},
 		{[]admin.GroupOffset{behind}, "lag 3\n"},
 		{[]admin.GroupOffset{committedNothing}, "lag unknown\n"},
-		{[]admin.GroupOffset{behind, committedNothing}, "lag 3, unknown for 1 partition\n"},
+		{[]admin.GroupOffset{behind, committedNothing}, "lag at least 3, unknown for 1 partition\n"},
 	} {
 		d := &admin.Group{Group: "g", Partitions: tc.partitions}
-		for _, p := range tc.partitions {
-			d.Lag += max(p.Lag, 0)
-		}
 		var out strings.Builder
 		require.NoError(t, showGroups(&command.Remote{Options: command.Options{Out: &out}}, []compaction.Group{{Group: d}}, false))
 		require.Contains(t, out.String(), tc.want)

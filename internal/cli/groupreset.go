@@ -33,7 +33,7 @@ func groupReset(o command.Options) *cobra.Command {
 	r := o.Remote(c)
 	r.Complete(c, 1, command.GroupNames)
 	c.Flags().StringArrayVarP(&f.topics, "topic", "t", nil, "reset this `topic`, or topic:partition,...; repeatable")
-	c.Flags().BoolVar(&f.allTopics, "all-topics", false, "reset all partitions for which the group has an offset")
+	c.Flags().BoolVar(&f.allTopics, "all-topics", false, "reset all topics in which the group has an offset")
 	c.Flags().BoolVar(&f.share, "share", false, "create a share group if the group does not exist")
 	c.Flags().BoolVar(&f.execute, "execute", false, "make the change")
 	c.Flags().Bool("to-earliest", false, "reset to the oldest record")
@@ -111,6 +111,12 @@ func resetGroup(ctx context.Context, r *command.Remote, a *admin.Client, name st
 		in, err = f.partitions.resolve(ctx, a)
 	case len(in) == 0:
 		err = fmt.Errorf("group %s has committed nothing", printable.Escape(name))
+	case f.Kind != admin.ResetByShift: // Only an existing offset can be shifted.
+		whole := partitionSelection{}
+		for topic := range in {
+			whole[topic] = nil
+		}
+		in, err = whole.resolve(ctx, a)
 	}
 	if err != nil {
 		return err

@@ -59,6 +59,9 @@ func showHealth(r *command.Remote, h *health.Report) error {
 		facts = append(facts, output.Plural(len(h.Voters), "voter"))
 	}
 	facts = append(facts, output.Plural(h.Partitions, "partition"))
+	if len(h.Unknown) > 0 {
+		facts = append(facts, fmt.Sprint(len(h.Unknown), " in an unknown state"))
+	}
 	if h.Moving > 0 {
 		facts = append(facts, fmt.Sprint(h.Moving, " moving"))
 	}

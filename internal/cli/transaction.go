@@ -50,7 +50,7 @@ func transactionList(o command.Options) *cobra.Command {
 		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
 			found, err := a.Transactions(ctx)
 			found = slices.DeleteFunc(found, func(t admin.Transaction) bool { return len(*states) > 0 && !among(*states, t.State) })
-			return showTransactions(r, found, false, err)
+			return showTransactions(r, a, found, false, err)
 		})
 	}
 	return c
@@ -66,21 +66,21 @@ func transactionDescribe(o command.Options) *cobra.Command {
 	c.RunE = func(c *cobra.Command, ids []string) error {
 		return r.Ask(c.Context(), func(ctx context.Context, a *admin.Client) error {
 			found, err := a.Transactions(ctx, ids...)
-			return showTransactions(r, found, true, err)
+			return showTransactions(r, a, found, true, err)
 		})
 	}
 	return c
 }
 
 // showTransactions prints what was found, and returns the error about the rest.
-func showTransactions(r *command.Remote, found []admin.Transaction, details bool, err error) error {
+func showTransactions(r *command.Remote, a *admin.Client, found []admin.Transaction, details bool, err error) error {
 	switch {
 	case err != nil && len(found) == 0:
 		return err
+	case len(found) == 0:
+		return showNone(r, a, "transactions")
 	case r.JSON:
 		return errors.Join(err, output.WriteJSON(r.Out, found))
-	case len(found) == 0:
-		return output.Say(r.Err, "no transactions")
 	}
 	head := []string{"ID", "STATE", "COORDINATOR", "PRODUCER", "STARTED"}
 	if details {
@@ -110,10 +110,10 @@ func transactionHanging(o command.Options) *cobra.Command {
 			switch {
 			case err != nil:
 				return err
+			case len(hanging) == 0:
+				return showNone(r, a, "hanging transactions")
 			case r.JSON:
 				return output.WriteJSON(r.Out, hanging)
-			case len(hanging) == 0:
-				return output.Say(r.Err, "no hanging transactions")
 			}
 			tab := output.NewTable(r.Out, "TOPIC", "PARTITION", "START-OFFSET", "PRODUCER", "EPOCH", "LAST-WRITE")
 			for _, t := range hanging {

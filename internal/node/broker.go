@@ -122,7 +122,7 @@ func (n *Node) monitorBroker() {
 		monitoring.Groups{Stats: n.groups.Stats}, monitoring.Transactions{Stats: n.txns.Stats},
 		monitoring.Queues{Controller: n.controller, Quorum: n.quorum, Coordinators: coordinators.All},
 		monitoring.Tombstones{Readers: n.readers.Describe},
-		&monitoring.Lag{Commits: n.groups.AllCommits, HighWatermarks: leaders.HighWatermarks})
+		&monitoring.Lag{Commits: n.groups.AllCommits, Ranges: leaders.Ranges})
 }
 
 func (n *Node) register(ctx context.Context) error {

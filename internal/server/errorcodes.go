@@ -5,7 +5,10 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kbroker/kbroker/internal/broker/leadercheck"
 )
 
 // eachErrorCode calls visit for every error code other than zero in a response, at any depth. It allocates nothing and takes no
@@ -46,6 +49,17 @@ func eachErrorCode(response any, visit func(code int16)) {
 		}
 		walkErrorFields(v, fields.([]errorField), check)
 	}
+}
+
+// isOrdinaryAnswer reports whether an error code is what a request gets when all is well. A healthy cluster would otherwise count errors.
+func isOrdinaryAnswer(request kmsg.Request, code int16) bool {
+	switch request.(type) {
+	case *kmsg.JoinGroupRequest: // Every new member begins with that.
+		return code == kerr.MemberIDRequired.Code
+	case *kmsg.ConsumerGroupDescribeRequest, *kmsg.ShareGroupDescribeRequest, *kmsg.StreamsGroupDescribeRequest:
+		return code == kerr.GroupIDNotFound.Code // Tools try one kind of group after another.
+	}
+	return leadercheck.Confirms(request, code)
 }
 
 // errorFieldsByType caches findErrorFields.

@@ -44,7 +44,7 @@ func newMetrics() *metrics {
 			Name: "kbroker_sasl_sessions_total", Help: "SASL logins and sessions by outcome: authenticated, reauthenticated, failed or expired.",
 		}, []string{"listener", "mechanism", "outcome"}),
 		errors: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "kbroker_request_errors_total", Help: "Error codes in responses, by API and Kafka's name of the error. A response counts once for each partition or other item that failed.",
+			Name: "kbroker_request_errors_total", Help: "Error codes in responses, by API and Kafka's name of the error. A response counts once for each partition or other item that failed. Codes that only answer a question, such as MEMBER_ID_REQUIRED, do not count.",
 		}, []string{"api", "error"}),
 		inFlight:      prometheus.NewGauge(prometheus.GaugeOpts{Name: "kbroker_requests_in_flight", Help: "Requests whose answer is not sent yet; at most 256 a connection."}),
 		inFlightBytes: prometheus.NewGauge(prometheus.GaugeOpts{Name: "kbroker_requests_in_flight_bytes", Help: "Bytes of the requests whose answer is not sent yet; at most 32 MiB or one request a connection."}),
@@ -104,6 +104,9 @@ func (m *metrics) ended(p *pending) {
 func (m *metrics) countErrors(p *pending, response any) {
 	if p.api != nil {
 		eachErrorCode(response, func(code int16) {
+			if isOrdinaryAnswer(p.request.Body, code) {
+				return
+			}
 			p.failed = true
 			m.errors.WithLabelValues(p.api.Name(), kerr.TypedErrorForCode(code).Message).Inc()
 		})

@@ -20,7 +20,20 @@ const (
 	// forbiddenTag asks in a ListGroups request (key 16) which groups the caller may not describe, and marks those in the response.
 	// With Kafka's requests, one finds that out only by being denied.
 	forbiddenTag = 0x6b66
+	// recordsEndTag changes the question for the latest offset of a partition in a ListOffsets request (key 2).
+	recordsEndTag = 0x6b65
 )
+
+// AskForRecordsEnd makes the latest offset leave out the transaction markers and aborted records at the end of the log. Most clients
+// commit the offset after their last record, so they never get past those. Kafka and earlier releases answer with the high watermark.
+func AskForRecordsEnd(p *kmsg.ListOffsetsRequestTopicPartition) {
+	p.UnknownTags.Set(recordsEndTag, []byte{1})
+}
+
+// AsksForRecordsEnd reports whether AskForRecordsEnd was called.
+func AsksForRecordsEnd(p *kmsg.ListOffsetsRequestTopicPartition) bool {
+	return p.UnknownTags.Len() > 0 && tagReader(&p.UnknownTags, recordsEndTag).Bool()
+}
 
 // AskForForbidden makes a broker mark the listed groups that the caller may not describe.
 func AskForForbidden(r *kmsg.ListGroupsRequest) { r.UnknownTags.Set(forbiddenTag, []byte{1}) }

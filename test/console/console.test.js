@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, renameSync, rmSync } from 'node:fs';
 import { after, afterEach, before, test } from 'node:test';
 import { startBrowser, startCluster, startProxy } from './harness.js';
-import { check, choose, download, fill, logIn, openPage, press, problems, see, shot, unfold, visit } from './steps.js';
+import { check, choose, download, fill, logIn, openPage, patienceMs, press, problems, see, shot, unfold, visit } from './steps.js';
 
 const markup = '<img/src=x>&../#?';
 // An escape sequence, a line break and a character that reverses the text behind it, and how the console shows them.
@@ -138,14 +138,28 @@ test('a topic is created, written, changed and deleted, and its text stays text'
 test('offsets are reset after a preview', async () => {
   await visit('groups');
   await press(markup, 'link');
-  await see('Lag0in 3 partitions');
+  await see('Lag0offsets in 3 partitions');
   await press('Reset offsets');
   await page.getByLabel('Move to').selectOption('time');
   await fill('Local time', '2001-01-01T00:00');
   await press('Preview');
   await press('Commit these offsets');
-  await see('Lag120in 3 partitions');
+  await see('Lag120offsets in 3 partitions');
   await shot('group');
+});
+
+test('lag and resets cover the partitions without a commit', async () => {
+  await cluster.command('group reset partly --topic orders:0 --to-offset 5 --execute');
+  await visit('groups');
+  await see(/^partly.*Empty01115$/, 'tr');
+  await press('partly', 'link');
+  await press('Reset offsets');
+  await page.getByLabel('Move to').selectOption('endOffset');
+  await press('Preview');
+  await press('Commit these offsets');
+  await see('Committed 3 offsets', '#toast p');
+  await see('Lag0offsets in 3 partitions');
+  await cluster.command('group delete partly');
 });
 
 test('clients and rebalances are listed, and client ids stay text', async () => {
@@ -216,6 +230,19 @@ test('users, ACLs and quotas are changed, and their names stay text', async () =
   await shot('quotas');
 });
 
+test('a user whom somebody else has just created keeps the password', async () => {
+  await visit('users');
+  await press('Create user');
+  await cluster.command('user set twice', 'first\n');
+  await fill('Name', 'twice');
+  await fill('Password', 'second');
+  await fill('Repeat the password', 'second');
+  await press('Create');
+  await see('The user twice exists already', 'dialog');
+  await press('Close');
+  await cluster.command('user delete twice');
+});
+
 test('control characters are shown as escapes, and such a user can be deleted', async () => {
   await cluster.command(`user set ${controls}`, 'secret\n');
   await visit('users?users.filter=txt');
@@ -268,6 +295,10 @@ test('a broker shows its settings with their sources, and its log levels', async
   await press('log.retention.ms');
   await shot('setting');
   await check('Remove the dynamic value instead');
+  await choose('Applies to', '2');
+  await press('Save');
+  await see('The value is set for all brokers, and not for broker 2', 'dialog');
+  await choose('Applies to', 'default');
   await press('Save');
   await see(/^log.retention.ms.+not setdefault$/, 'tr');
   await press('Log levels', 'link');
@@ -386,17 +417,24 @@ test('a topic is compacted now, and a key is erased with a receipt', async () =>
   await fill('Key', markup);
   await press('Preview');
   await see(markup, 'dialog td');
+  await see('It also compacts the whole topic', 'dialog');
   await fill('Type the name of the topic', 'peple');
   await press('Erase 2 keys');
   await see('Type the name people to confirm', 'dialog');
   await fill('Type the name of the topic', 'people');
   await press('Erase 2 keys');
+  await press('Close');
+  await see(/^Erase keys in people: Receipt \S+ is ready/, '#kept');
+  await shot('kept');
+  await press('Show');
   await see(/No copy that the cluster controls.*freed disk blocks/s, 'dialog');
   await shot('erase');
   const file = await download('Download receipt');
   assert.deepEqual(JSON.parse(readFileSync(file)).tombstones, { 0: 1 }); // partition 1 has only a tombstone
   await cluster.command(`key verify ${file} ${markup}`);
+  assert.ok(await page.locator('dialog .scroll').evaluate((e) => e.scrollWidth <= e.clientWidth));
   await press('Close');
+  await press('Dismiss');
   await cluster.command('topic delete people');
 });
 
@@ -684,6 +722,7 @@ test('a stopped broker is shown as holding tombstones back', async () => {
   await visit('compaction');
   await see('Broker 3', 'td[data-label=Broker]');
   await see(/^25$/, 'td[data-label=Tombstones]');
+  await see(/tombstones.* wait for broker 3, which is down/);
   await shot('compaction');
   await press('customers-0');
   await see('Broker 3 behind', 'dialog');
@@ -700,7 +739,10 @@ test('problems are listed by topic, and what is known stays known', async () => 
   assert.deepEqual(topics, ['solo', '_schemas', 'customers', 'orders', '__consumer_offsets internal']);
   await see(/^Size≥ [\d.]+ KiB/, '.tiles > div');
   await see(/needs a new replica first: kbroker reassign start solo:\d=BROKER/);
+  await see(/^kbroker reassign start solo:\d=BROKER$/, '.notice code');
+  await see(/^kbroker leader elect --unclean solo$/, '.notice code');
   await visit('brokers');
+  await see('Broker 3down', 'tr');
   await see('Node 3follower, silent', 'tr');
 });
 
@@ -751,4 +793,73 @@ test('a read-only console tells how to allow changes', async () => {
   await page.reload();
   await press('Allow changes…');
   await see('kbroker cluster start --set http.console.access=write', 'dialog');
+});
+
+const everyPage = [
+  'overview', 'brokers', 'broker?name=1', 'topics', 'topic?name=orders', 'topic?name=pair&tab=partitions', 'topic?name=orders&tab=groups',
+  'topic?name=customers&tab=compaction', 'key?name=customers&partition=0&offset=40', 'groups', 'group?name=late', 'clients', 'schemas',
+  'schema?name=payments-value', 'transactions', 'compaction', 'tier', 'mirrors', 'audit', 'acls', 'users', 'quotas',
+];
+
+test('every page says that its node is frozen', async (t) => {
+  await cluster.command('group reset late --topic orders --to-earliest --execute');
+  await cluster.command('topic create pair --replication-factor 2');
+  await page.unroute(`${base}api/session`);
+  await page.unroute(`${base}api/transactions`);
+  await page.unroute(`${base}api/audit`);
+  await page.setViewportSize({ width: 1200, height: 760 });
+  await visit('overview');
+  await page.reload();
+  await press('Log out');
+  await logIn('admin', cluster.password);
+  await see('2 of 3');
+  cluster.signal(1, 'SIGSTOP');
+  t.after(() => cluster.signal(1, 'SIGCONT'));
+  await see('The node does not answer. This is the state of');
+  await shot('frozen');
+  for (const path of everyPage) {
+    await visit(path);
+    await see('The node does not answer', 'main[aria-busy=false]');
+    await see('Stale', 'header');
+    assert.deepEqual(await page.locator('.empty').filter({ hasNotText: /^(Unknown$|No data)/ }).allTextContents(), [], path);
+  }
+  cluster.signal(1, 'SIGCONT');
+  await see('Live', 'header');
+});
+
+test('no page takes what it cannot ask for as fine when the quorum is lost', async () => {
+  const expected = {
+    overview: /needs attention.*partitions in an unknown state/,
+    'topic?name=pair&tab=partitions': /pairunknown.*2 does not answer/,
+    topics: /unknownsolo/,
+    transactions: /Hanging.*Unknown.*Transactional ids.*Unknown/,
+    compaction: /It is not known whether tombstones wait/,
+    tier: /Not uploaded(unknown|≥)/,
+  };
+  // These pages wait until the node gives up, so they do that side by side. The node serves eight requests at once.
+  const slowPages = ['overview', 'brokers', 'groups', 'group?name=late', 'schemas', 'schema?name=payments-value'];
+  const inspect = async (tab, path) => {
+    await tab.goto(`${base}#/${path}`);
+    const alert = slowPages.includes(path) ? '' : ', main:has([role=alert] .notice)';
+    const source = path.split('?')[0].replace('overview', 'health').replace('schema', 'subject');
+    const main = tab.locator(`main[aria-busy=false]${alert}`).filter({ has: tab.locator('footer', { hasText: source }) });
+    const text = await main.filter({ hasText: expected[path] ?? '' }).textContent();
+    assert.equal(await tab.locator('.badge', { hasText: /^in sync$/ }).count(), 0, path);
+    assert.doesNotMatch(text, /is healthy|\b0 offline|No (groups?|hanging|transactional|replica|broker or)|0 (groups|subjects)/, path);
+  };
+  await visit('topics');
+  await see(/^pair.*in sync$/, 'tr');
+  cluster.signal(2, 'SIGKILL');
+  const storageState = await page.context().storageState();
+  await page.close(); // Its requests would compete with those of the tabs.
+  const inOwnTab = async (...paths) => {
+    const tab = await browser.newPage({ storageState });
+    tab.setDefaultTimeout(patienceMs);
+    tab.on('pageerror', (error) => problems.push(error.stack));
+    await tab.route(/api\/.*history/, (route) => route.fulfill({ json: { at: 1 } })); // The charts would take two more of those eight.
+    for (const path of paths) await inspect(tab, path);
+    await tab.close();
+  };
+  const others = [0, 1, 2].map((tab) => everyPage.filter((p) => !slowPages.includes(p)).filter((_, i) => i % 3 === tab));
+  await Promise.all([...slowPages.map((path) => inOwnTab(path)), ...others.map((paths) => inOwnTab(...paths))]);
 });

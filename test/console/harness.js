@@ -43,6 +43,7 @@ export async function startCluster(...flags) {
       asSource: login.join(' ').replace(/(^| )--/g, '$1--from-'),
       store: join(dir, 'tier'),
       output: (id) => readFileSync(join(dir, `${id}/output.log`), 'utf8'),
+      signal: (id, name) => process.kill(Number(find(`${id}/pid`, /(\d+)/)), name),
       control,
       close,
     };

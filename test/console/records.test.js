@@ -158,6 +158,14 @@ test('a table says that an open transaction hides its last records', async (t) =
   await see('An open transaction hides the last records of 1 partition');
   await see('three', 'td');
   await look('table-behind-transaction');
+  await visit('topic?name=prices');
+  await see('four', 'td');
+  assert.deepEqual(parseLines(readFileSync(await download('Download page'), 'utf8')).map((r) => r.value), ['three']);
+  await see('Saved 1 record, without 2 in or behind open transactions', '#toast p');
+  await cluster.command('group reset blocked --topic prices --to-offset 1 --execute');
+  await visit('transactions');
+  await see(/^pricingOngoing.*blocked/, 'tr');
+  await visit('topic?name=prices&table=1');
   producer.child.stdin.end();
   await producer;
   await cluster.command('consume prices --from-beginning --isolation read_committed --count 3');
@@ -215,14 +223,12 @@ test('a search has a time range and several conditions', async () => {
   await fill('Before', '2025-01-01T05:00');
   await condition(1, 'after.status', 'open');
   await press('And…');
-  await see('4 records in 4 offsets');
+  await see('5 records in 8 offsets');
   await condition(2, 'op', 'r');
   await choose('Match', 'not-equals');
   await press('Search');
-  await see('1 record in 4 offsets');
-  await look('conditions');
-  await press('search those too', 'link');
   await see('2 records in 8 offsets');
+  await look('conditions');
   await page.getByRole('button', { name: 'Remove' }).first().click();
   await page.getByRole('group', { name: 'Condition 2' }).waitFor({ state: 'detached' });
   assert.equal(await page.getByLabel('JSON field').inputValue(), 'op');
@@ -267,6 +273,8 @@ test('dead letters are sent back unchanged, or edited', async () => {
 
   await open(0);
   await press('Edit and send…');
+  await page.locator('option[value="subject:repaired-value"]').waitFor({ state: 'attached' });
+  await choose('The value is', 'envelope');
   await replace('Value', '"email": null', '"email": m@example.com');
   await press('Send');
   await see('The value is not valid JSON', 'dialog');
@@ -283,7 +291,6 @@ test('dead letters are sent back unchanged, or edited', async () => {
   await open(2);
   await press('Edit and send…');
   await replace('Value', '"day":', '"day":2}');
-  await choose('The value is', 'subject:repaired-value');
   await press('Send');
   await see('offset 5', '#toast p');
   const [event, typo, broken] = (await consume('repaired', ' --decode')).slice(3);
@@ -326,6 +333,7 @@ test('a repair keeps its line ends, and asks for a partition that is unclear', a
   const headers = [...Array(20).fill({ key: 'retry', value: '1' }), { key: 'kafka_original-topic', value: 'patients' }];
   await cluster.command('topic create patients patients-dlt --partitions 6');
   await produce('patients-dlt', values.map((value) => ({ partition: 0, key: 'foobar', value, headers })));
+  await produce('patients', [{ partition: 2, key: 'by hand', value: 'x' }]);
   await visit('topic?name=patients-dlt');
   await see('MSH', 'td');
   for (const offset of [0, 1]) {
@@ -336,12 +344,82 @@ test('a repair keeps its line ends, and asks for a partition that is unclear', a
       await press('Send');
       await see('unclear where a key belongs in patients', 'dialog');
       await look('unclear');
+      await choose('If that is unclear', 'librdkafka');
     }
-    await choose('If that is unclear', 'librdkafka');
+    assert.equal(await page.locator('[name=ifUnclear]').inputValue(), 'librdkafka'); // It is remembered for the second record.
     await press('Send');
     await see(`patients, partition ${0x9ef61f95 % 6}, offset ${offset}`, '#toast p'); // This is the key's CRC-32.
   }
-  assert.deepEqual((await consume('patients')).map((r) => r.value), values.map((value) => value.replace('tpyo', 'typo\rEVN')));
+  assert.deepEqual((await consume('patients')).filter((r) => r.key === 'foobar').map((r) => r.value), values.map((value) => value.replace('tpyo', 'typo\rEVN')));
+});
+
+test('the first key of a new topic is simply sent', async () => {
+  await cluster.command('topic create fresh --partitions 3');
+  await visit('topic?name=fresh');
+  await press('Produce');
+  await fill('Key', 'first');
+  await press('Send');
+  await see('Written to partition', '#toast p');
+});
+
+test('dead letters keep their order, and none is sent twice', async () => {
+  const sent = async () => (await consume('retried')).map((r) => r.value);
+  const send = async (n) => {
+    await press(`Send ${n} again…`);
+    await fill('To topic', 'retried');
+    await press('Send');
+  };
+  await cluster.command('topic create letters --partitions 3');
+  await cluster.command('topic create retried');
+  const start = Date.now() - 60_000;
+  await produce('letters', [[1, 1], [0, 2], [2, 3], [1, 4], [0, 6], [0, 5]].map(([partition, second], i) =>
+    ({ partition, value: `v${i + 1}`, timestamp: new Date(start + 1000 * second).toISOString() })));
+  await visit('topic?name=letters');
+  await see('6 records in');
+  await check('Select all');
+  await open(0);
+  await press('Edit and send…');
+  await fill('To topic', 'retried');
+  await replace('Value', 'v2', 'repaired');
+  await press('Send');
+  await see('Sent 1 record', '#toast p');
+
+  await page.route(/api\/topic\/resend/, async (route) => route.fetch().then(() => route.abort()), { times: 1 });
+  await send(5);
+  await see('the records may have been written', 'dialog');
+  await press('Send');
+  await see('Sent 5 records', '#toast p');
+  assert.deepEqual(await sent(), ['repaired', 'v1', 'v3', 'v4', 'v5', 'v6']);
+});
+
+test('a send or an erasure leaves a new topic of the same name alone, and says so after its dialog was closed', async () => {
+  const create = async (value) => {
+    await cluster.command('topic create reborn --config cleanup.policy=compact');
+    await produce('reborn', [{ key: 'k', value }]);
+  };
+  const recreate = (value) => cluster.command('topic delete reborn').then(() => create(value));
+  await create('first life');
+  await visit('topic?name=reborn');
+  await see('first life', 'td');
+  await check('Select all');
+  await press('Send 1 again…');
+  await fill('To topic', 'reborn');
+  await page.route(/api\/topic\/resend/, (route) => recreate('second life').then(() => route.continue()), { times: 1 });
+  await press('Send');
+  await press('Close');
+  await see('Nothing was sent, because topic reborn was deleted and created again', '#kept');
+  await press('Dismiss');
+
+  await press('Erase keys…');
+  await fill('Key', 'k');
+  await press('Preview');
+  await fill('Type the name of the topic', 'reborn');
+  await recreate('third life');
+  await press('Erase 1 key');
+  await see(/Nothing was erased.*deleted and created again/, 'dialog');
+  await press('Close');
+  await press('Dismiss');
+  assert.deepEqual((await consume('reborn')).map((r) => r.value), ['third life']);
 });
 
 test('a search goes on by itself until it is stopped', async () => {
@@ -405,6 +483,9 @@ test('a record is erased once the cluster allows it', async () => {
   await look('erase-record');
   await fill('Type the name of the topic', 'logs');
   await press('Erase this record');
+  await press('Close');
+  await see('is ready', '#kept');
+  await press('Show');
   await see('Erased 1 record in 1 topic.', 'dialog');
   await see('1 record in');
   await look('erase-record-receipt');
@@ -446,4 +527,11 @@ test('a newcomer is told what to ask for, and a denied page does not poll', asyn
   assert.equal(requests, 1);
   await press('Try again');
   await see('To produce, User:newcomer needs the permission WRITE on this topic');
+});
+
+test('a paused page drops its records when the session has ended', async () => {
+  await see('parcel', 'td');
+  await press('Live');
+  await cluster.command('user delete newcomer');
+  await see('Log in', 'button');
 });

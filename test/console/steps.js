@@ -1,7 +1,7 @@
 // What a visitor does in the browser. SHOTS names a folder for screenshots, and PATIENCE the seconds to wait for each step.
 import { downloadInFirefox } from './firefox.js';
 
-const patienceMs = 1000 * (process.env.PATIENCE ?? 120);
+export const patienceMs = 1000 * (process.env.PATIENCE ?? 120);
 
 /** Errors of scripts, violations of the security policy, and requests to other addresses. */
 export const problems = [];

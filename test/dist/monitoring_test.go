@@ -41,8 +41,11 @@ func prometheusDir(t *testing.T) string {
 	return dir + "/usr/bin"
 }
 
-func alertNames(t *testing.T) []string {
-	return regexp.MustCompile(`Kbroker\w+`).FindAllString(read(t, alertsFile), -1)
+func alertNames(t *testing.T) (names []string) {
+	for _, m := range regexp.MustCompile(`alert: (Kbroker\w+)`).FindAllStringSubmatch(read(t, alertsFile), -1) {
+		names = append(names, m[1])
+	}
+	return names
 }
 
 // metricName has the name without the suffix of a histogram's series as its first group.

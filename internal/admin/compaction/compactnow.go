@@ -62,6 +62,12 @@ func Plan(ctx context.Context, c *admin.Client, topic string) (run *Run, starts 
 	return run, starts, cmp.Or(err, failed.AsError())
 }
 
+// CheckTopic fails if the topic is no longer the one for which the run was planned.
+func (run *Run) CheckTopic(ctx context.Context, c *admin.Client) error {
+	_, err := metadataOf(ctx, c, run)
+	return err
+}
+
 // metadataOf bypasses the client's cache, which may lack a new replica. It ties the run to the topic's id.
 func metadataOf(ctx context.Context, c *admin.Client, run *Run) (*kmsg.MetadataResponse, error) {
 	meta, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &run.Topic}}}).RequestWith(ctx, c.Kgo)

@@ -242,7 +242,7 @@ func finishReaders(c *admin.Client, answers []*private.DescribeReadersResponse, 
 	for _, err := range errs {
 		if err != nil {
 			complete = false
-			c.Warnf("the list of groups with unread tombstones is incomplete: %v", err)
+			admin.Lackf(c, "the list of groups with unread tombstones is incomplete: %v", err)
 		}
 	}
 	var readers []Reader

@@ -90,10 +90,14 @@ func (t Tombstone) copyWaits(p *Partition) (waits []Wait) {
 		return []Wait{{For: "tier", Reason: "the tier must be compacted past it, and then delete.retention.ms must pass"}}
 	}
 	for _, r := range p.Replicas[1:] {
+		var state string
+		if i := slices.IndexFunc(p.Waits, func(w ReplicaWait) bool { return w.Broker == r.Broker }); i >= 0 {
+			state = "; it is " + p.Waits[i].State
+		}
 		if r.CleanUpTo < 0 {
-			waits = append(waits, Wait{For: "replica", Reason: fmt.Sprintf("broker %d has not reported how far it has compacted", r.Broker)})
+			waits = append(waits, Wait{For: "replica", Reason: fmt.Sprintf("broker %d has not reported how far it has compacted%s", r.Broker, state)})
 		} else if r.CleanUpTo <= t.Offset {
-			waits = append(waits, Wait{For: "replica", Reason: fmt.Sprintf("broker %d has not compacted past it", r.Broker)})
+			waits = append(waits, Wait{For: "replica", Reason: fmt.Sprintf("broker %d has not compacted past it%s", r.Broker, state)})
 		}
 	}
 	if len(waits) == 0 && t.Offset < p.Replicas[0].CleanUpTo {

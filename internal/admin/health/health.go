@@ -44,11 +44,13 @@ type Report struct {
 	Brokers    []admin.Broker `json:"brokers"`
 	Partitions int            `json:"partitions"`
 	// The next three name partitions. One without a leader is only in Offline. Replicas that a move is adding do not count.
-	Offline         []string  `json:"offline"`
-	UnderMinISR     []string  `json:"underMinIsr"`
-	UnderReplicated []string  `json:"underReplicated"`
-	Moving          int       `json:"moving"`
-	Findings        []Finding `json:"findings"`
+	Offline         []string `json:"offline"`
+	UnderMinISR     []string `json:"underMinIsr"`
+	UnderReplicated []string `json:"underReplicated"`
+	// Unknown names the partitions that may belong into those lists, because a replica that counts as in sync does not answer.
+	Unknown  []string  `json:"unknown"`
+	Moving   int       `json:"moving"`
+	Findings []Finding `json:"findings"`
 	// Quorum and Placements are what the verdict rests on. Quorum is nil if it could not be described.
 	Quorum     *admin.Quorum     `json:"-"`
 	Placements []admin.Placement `json:"-"`
@@ -149,7 +151,7 @@ func (f *healthFacts) judge() *Report {
 	h := &Report{
 		Healthy: true, ClusterID: f.cluster.ID, Controller: model.NoLeader, Voters: []int32{}, Brokers: f.cluster.Brokers,
 		Partitions: len(f.cluster.Partitions), Moving: len(f.moving), Placements: f.cluster.Partitions, moves: f.moving,
-		Offline: []string{}, UnderMinISR: []string{}, UnderReplicated: []string{}, Findings: []Finding{},
+		Offline: []string{}, UnderMinISR: []string{}, UnderReplicated: []string{}, Unknown: []string{}, Findings: []Finding{},
 	}
 	h.checkQuorum(f.quorum, f.quorumErr, f.runningControllers)
 	h.checkBrokers(f.runningBrokers)
@@ -273,6 +275,9 @@ func (h *Report) checkPartitions(f *healthFacts) {
 		}
 	}
 	for _, p := range f.cluster.Partitions {
+		if p.Leader >= 0 && len(admin.SilentAmong(p.InSync, f.cluster.Broker)) > 0 {
+			h.Unknown = append(h.Unknown, p.String())
+		}
 		switch {
 		case p.Leader < 0:
 			h.Offline = append(h.Offline, p.String())

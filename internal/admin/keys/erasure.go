@@ -19,6 +19,18 @@ func (r *Request) Begin(ctx context.Context, p *Plan) error {
 	if err := r.Check(p); err != nil {
 		return err
 	}
+	for _, e := range p.Receipt.Topics {
+		if !e.isPending() {
+			continue
+		}
+		// A preview may be minutes old. Other errors are left to the requests below, which repeat themselves.
+		checking, cancel := context.WithTimeout(ctx, r.Patience)
+		err := e.Compaction.CheckTopic(checking, r.Client)
+		cancel()
+		if isTopicGone(err) {
+			return refusef("nothing was erased, because the preview is out of date: %v", err)
+		}
+	}
 	for i, e := range p.Receipt.Topics {
 		if !e.isPending() {
 			continue

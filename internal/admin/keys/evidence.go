@@ -53,7 +53,7 @@ func (t *Topic) Sample(ctx context.Context, detail *kadm.TopicDetail) (*placemen
 	values := &placement.Sample{Partitions: all.Partitions}
 	decoder := t.newDecoder()
 	defer decoder.Release()
-	err := visitLastRecords(ctx, t.Client, detail, decoder, func(partition int32, r *record.Record) {
+	whole, err := visitLastRecords(ctx, t.Client, detail, decoder, func(partition int32, r *record.Record) {
 		all.Add(partition, r.Key)
 		if r.Value != nil {
 			values.Add(partition, r.Key)
@@ -62,23 +62,27 @@ func (t *Topic) Sample(ctx context.Context, detail *kadm.TopicDetail) (*placemen
 	if err != nil {
 		return &placement.Sample{Partitions: all.Partitions}, err
 	}
+	all.Whole, values.Whole = whole, whole
 	if client, _ := values.Client(); client != "" {
 		return values, nil
 	}
 	return all, nil
 }
 
-// visitLastRecords visits the last few records of some partitions. A record is valid only during the call.
+// visitLastRecords visits the last few records of some partitions. A record is valid only during the call. whole tells that
+// the topic has never had others.
 func visitLastRecords(
 	ctx context.Context, c *admin.Client, t *kadm.TopicDetail, decoder *record.Decoder, visit func(int32, *record.Record),
-) error {
+) (whole bool, _ error) {
 	starts, ends, err := admin.OffsetRanges(ctx, c.Kadm, []string{t.Topic})
 	if err != nil {
-		return err
+		return false, err
 	}
-	sampled := 0
+	sampled, whole := 0, true
 	for _, p := range t.Partitions.Sorted() {
 		start, end := admin.OffsetOf(starts, t.Topic, p.Partition), admin.OffsetOf(ends, t.Topic, p.Partition)
+		fits := end > 0 && end <= sampledOffsets && sampled < sampledPartitions
+		whole = whole && start == 0 && (end == 0 || fits)
 		if start < 0 || end <= start || sampled == sampledPartitions {
 			continue
 		}
@@ -88,7 +92,7 @@ func visitLastRecords(
 		from := max(start, end-sampledOffsets)
 		chunk, err := leader.Fetch(ctx, from)
 		if err != nil {
-			return err
+			return false, err
 		}
 		for _, batch := range chunk.Batches {
 			if batch.IsControl() || batch.BaseOffset() >= end {
@@ -96,7 +100,7 @@ func visitLastRecords(
 			}
 			for r, err := range batch.Records(decoder) {
 				if err != nil {
-					return err
+					return false, err
 				}
 				if r.Offset >= from {
 					visit(p.Partition, &r)
@@ -104,5 +108,5 @@ func visitLastRecords(
 			}
 		}
 	}
-	return nil
+	return whole, nil
 }

@@ -55,6 +55,8 @@ const minOdds = 1000
 type Sample struct {
 	// Partitions is the topic's number of partitions.
 	Partitions int
+	// Whole is set if the sample has all records that the topic has ever had.
+	Whole bool
 
 	// distinct has the checksums of the first keys, until there are enough.
 	distinct []uint32
@@ -84,6 +86,9 @@ func (s *Sample) Add(partition int32, key []byte) {
 func (s *Sample) hasEnoughKeys() bool {
 	return math.Pow(float64(max(s.Partitions, 2)), float64(len(s.distinct))) >= minOdds
 }
+
+// IsNewTopic reports whether the topic has had only a few records, none of which speaks against Java's partitioner.
+func (s *Sample) IsNewTopic() bool { return s.Whole && s.fits(Java, s.Partitions) }
 
 // Predict returns the distinct partitions to which the producers may send a key. There are none if no partitioner is recognized.
 func (s *Sample) Predict(key []byte) (partitions []int32) {

@@ -112,3 +112,16 @@ func (c *Checker) probeController(ctx context.Context, claims []claim) verdicts 
 	}
 	return out
 }
+
+// Confirms reports whether a request is the question of a check, and an error code is the answer that a leader hopes for.
+func Confirms(request kmsg.Request, code int16) bool {
+	switch r := request.(type) {
+	case *kmsg.FetchRequest: // A follower that replicates waits for records, or has a session.
+		isProbe := r.Version == fetchVersion && r.ReplicaState.ID >= 0 && r.MaxWaitMillis == 0 && r.SessionEpoch == -1
+		return isProbe && (code == kerr.NotLeaderForPartition.Code || code == kerr.UnknownLeaderEpoch.Code)
+	case *kmsg.AlterPartitionRequest:
+		isProbe := len(r.Topics) > 0 && len(r.Topics[0].Partitions) > 0 && r.Topics[0].Partitions[0].PartitionEpoch == -1
+		return isProbe && code == kerr.InvalidUpdateVersion.Code
+	}
+	return false
+}

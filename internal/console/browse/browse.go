@@ -55,9 +55,6 @@ type Query struct {
 	At int64
 	// Since and Before confine the timestamps, in Unix milliseconds. Zero is no bound.
 	Since, Before int64
-	// Late also looks behind a partition's first record that is not older than Before. Producers choose the timestamps, so older
-	// ones can follow it.
-	Late bool
 	// Key, unless it is nil, selects the records whose keys have exactly these bytes.
 	Key []byte
 	// Conditions must all be met.
@@ -74,7 +71,31 @@ type Query struct {
 	KeyDecoder, ValueDecoder string
 }
 
-func (q *Query) backward() bool { return q.From == FromNewest }
+func (q *Query) backward() bool { return q.From == FromNewest && q.leg() != secondLeg }
+
+// Producers choose the timestamps, so a record before the time Before can lie anywhere behind the first one that is not. A search from the
+// newest record would have to read all of that before it finds anything. So it has two legs: it goes back from that first record, and then
+// forwards through the rest of the log.
+type leg int
+
+const (
+	onlyLeg leg = iota
+	firstLeg
+	secondLeg
+)
+
+// onSecondLeg follows the positions in a cursor.
+const onSecondLeg = -2
+
+func (q *Query) leg() leg {
+	switch {
+	case q.Before == 0 || q.From != FromNewest || q.Table != nil:
+		return onlyLeg
+	case slices.Contains(q.Cursor, onSecondLeg):
+		return secondLeg
+	}
+	return firstLeg
+}
 
 func (q *Query) check() error {
 	switch {
@@ -106,12 +127,10 @@ type Page struct {
 	Covered []Range  `json:"covered"`
 	// Limited is set if the search of a partition stopped at the bound on work.
 	Limited bool `json:"limited"`
-	// Next holds a position for each partition, or -1 for one that has not begun. It is nil on the last page.
+	// Next holds a position for each partition, or -1 for one that has not begun. onSecondLeg may follow. It is nil on the last page.
 	Next []int64 `json:"next"`
 	// Remaining counts the offsets that are left for later pages, as far as their leaders answer.
 	Remaining int64 `json:"remaining"`
-	// Skipped counts the offsets that only a query with Late would search.
-	Skipped int64 `json:"skipped,omitempty"`
 	// OpenTransactions lists the partitions whose last records a table lacks, because an open transaction hides them.
 	OpenTransactions []int32 `json:"openTransactions,omitempty"`
 	// Columns are those of the query. Fields are possible ones, as found in the records that were read for the page.
@@ -223,10 +242,10 @@ func plan(ctx context.Context, c *admin.Client, q *Query) ([]*scan, error) {
 	scans := make([]*scan, len(partitions))
 	for i, p := range partitions {
 		leader := audit.Replica{Client: c.Kgo, Topic: q.Topic, TopicID: topics[0].ID, Partition: p.Partition, Broker: p.Leader, MaxBytes: fetchBytes}
-		s := &scan{query: q, partition: p.Partition, fetch: fetcher(leader), budget: pageBudget / len(partitions), origin: q.At}
+		s := &scan{query: q, topicID: admin.SummaryOf(&topics[0]).ID, partition: p.Partition, fetch: fetcher(leader), budget: pageBudget / len(partitions), origin: q.At}
 		s.start, s.end = admin.OffsetOf(bounds.starts, q.Topic, p.Partition), admin.OffsetOf(bounds.ends, q.Topic, p.Partition)
 		if s.end >= 0 {
-			s.skipped = max(0, admin.OffsetOf(bounds.logEnds, q.Topic, p.Partition)-s.end)
+			s.rest = max(0, admin.OffsetOf(bounds.logEnds, q.Topic, p.Partition)-s.end)
 		}
 		switch {
 		case i < len(q.Cursor) && q.Cursor[i] >= 0:
@@ -263,12 +282,20 @@ func listBounds(ctx context.Context, c *admin.Client, q *Query) (b offsetBounds,
 	if q.Since != 0 {
 		moveTo(&b.starts, q.Since)
 	}
-	if q.Before != 0 && !q.Late {
+	switch q.leg() {
+	case firstLeg:
 		moveTo(&b.ends, q.Before)
+	case secondLeg:
+		moveTo(&b.starts, q.Before)
+	case onlyLeg:
 	}
-	b.origins = map[string]kadm.ListedOffsets{FromNewest: b.ends, FromOldest: b.starts}[q.From]
-	if q.From == FromTime {
+	switch {
+	case q.backward():
+		b.origins = b.ends
+	case q.From == FromTime:
 		moveTo(&b.origins, q.At)
+	case q.From == FromOldest, q.From == FromNewest:
+		b.origins = b.starts
 	}
 	return b, err
 }

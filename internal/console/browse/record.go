@@ -38,6 +38,8 @@ type Record struct {
 	State string `json:"state,omitempty"`
 	// Truncated is set if the preview omits anything.
 	Truncated bool `json:"truncated,omitempty"`
+	// TopicID tells the record from one at the same place in a later topic of the same name.
+	TopicID string `json:"topicId,omitempty"`
 	// wholeKey is set for the rows of a table.
 	wholeKey []byte
 }

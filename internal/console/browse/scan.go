@@ -23,6 +23,7 @@ const (
 // scan collects the candidates of one partition for a page.
 type scan struct {
 	query     *Query
+	topicID   string
 	partition int32
 	// fetch returns the batches from an offset on, and whether they lie above the last stable offset.
 	fetch      func(ctx context.Context, from int64) (chunk *audit.Chunk, unstable bool, err error)
@@ -39,8 +40,8 @@ type scan struct {
 	table *tableKeys
 	// openTransaction is set if a fetch has shown that the log has records above the last stable offset.
 	openTransaction bool
-	// skipped counts the offsets behind end that the query's time range has cut off.
-	skipped int64
+	// rest counts the offsets behind end, which are left for the query's second leg.
+	rest int64
 	// found holds all matches between origin and position, in the direction of the scan.
 	origin, position int64
 	found            []Record
@@ -239,7 +240,7 @@ func stateOf(batch audit.Entry, unstable bool) string {
 
 func (s *scan) keep(r *record.Record, state string) Record {
 	kept := s.renderer.render(s.searching, r, s.decoders.read(s.searching, r))
-	kept.Partition, kept.State = s.partition, state
+	kept.TopicID, kept.Partition, kept.State = s.topicID, s.partition, state
 	if s.table != nil {
 		kept.wholeKey = bytes.Clone(r.Key)
 	}
@@ -267,7 +268,6 @@ func merge(q *Query, scans []*scan) *Page {
 		for _, label := range s.renderer.offered.labels {
 			offered.add([]byte(label))
 		}
-		page.Skipped += s.skipped
 		if len(s.found) > 0 { // these are left for the next page
 			if s.position = s.found[0].Offset; q.backward() {
 				s.position++
@@ -276,7 +276,7 @@ func merge(q *Query, scans []*scan) *Page {
 		if s.table != nil && s.openTransaction {
 			page.OpenTransactions = append(page.OpenTransactions, s.partition)
 		}
-		page.Remaining += s.remaining()
+		page.Remaining += s.remaining() + s.rest
 		covered := Range{Partition: s.partition, From: min(s.origin, s.position), To: max(s.origin, s.position)}
 		if s.err != nil {
 			covered.Error = s.err.Error()
@@ -287,7 +287,12 @@ func merge(q *Query, scans []*scan) *Page {
 		s.found = nil
 	}
 	page.Fields = offered.labels
-	if !more {
+	switch {
+	case more && q.leg() == secondLeg:
+		page.Next = append(page.Next, onSecondLeg)
+	case !more && q.leg() == firstLeg && page.Remaining > 0:
+		page.Next, page.Limited = append(slices.Repeat([]int64{-1}, len(scans)), onSecondLeg), true
+	case !more:
 		page.Next = nil
 	}
 	return page

@@ -90,14 +90,18 @@ func readingsOf(p *admin.Progress) (topics, groups map[key]reading, size int) {
 		size += len(t.Ends)
 	}
 	for _, g := range p.Groups {
-		byTopic := map[string]reading{}
+		byTopic, committed := map[string]reading{}, g.CommittedTopics()
 		for _, o := range g.Partitions {
-			if o.Committed >= 0 {
-				r := byTopic[o.Topic]
-				r.position.add(o.Partition, o.Committed)
-				r.lag.add(o.Partition, o.Lag)
-				byTopic[o.Topic] = r
+			if !committed[o.Topic] {
+				continue
 			}
+			r := byTopic[o.Topic]
+			if o.Committed >= 0 {
+				r.position.add(o.Partition, o.Committed)
+			}
+			r.lag.add(o.Partition, o.Lag)
+			r.stopped = g.State == "Empty"
+			byTopic[o.Topic] = r
 		}
 		for topic, r := range byTopic {
 			groups[Reader{g.Group, topic}.key()] = r

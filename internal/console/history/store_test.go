@@ -73,7 +73,7 @@ func TestSumsHaveOnlyWhatIsNamed(t *testing.T) { // history.T2, history.T3
 	group := func(name, topic string, committed, lag int64) *admin.Group {
 		return &admin.Group{Group: name, Partitions: []admin.GroupOffset{
 			{Topic: topic, Committed: committed, Lag: lag},
-			{Topic: topic, Partition: 1, Committed: -1, Lag: -1},
+			{Topic: topic, Partition: 1, Committed: -1, Lag: min(lag, 0)},
 			{Topic: "vault", Committed: 1000 * committed, Lag: 1000},
 		}}
 	}
@@ -93,6 +93,21 @@ func TestSumsHaveOnlyWhatIsNamed(t *testing.T) { // history.T2, history.T3
 	require.Equal(t, "[5 7 7 5+ - 7+]", tail(c.MaxLag, 6))
 	require.Equal(t, "[- 1+ 3 1+ - -]", tail(c.Consumed, 6))
 	require.Equal(t, 1, c.Untracked)
+}
+
+func TestAResetIsNoConsumption(t *testing.T) {
+	s := NewStore(began)
+	for step, sample := range []struct {
+		state     string
+		committed int64
+	}{{"Stable", 0}, {"Stable", 20}, {"Empty", 40}, {"Empty", 40}, {"Empty", 9000}, {"Stable", 9020}} {
+		s.Add(at(step), &admin.Progress{AllGroups: true, Groups: []*admin.Group{{Group: "g", State: sample.state, Partitions: []admin.GroupOffset{
+			{Topic: "t", Committed: sample.committed, Lag: 1}, {Topic: "t", Partition: 1, Committed: -1, Lag: 2},
+		}}}})
+	}
+	c := s.Chart(at(5), nil, []Reader{{"g", "t"}})
+	require.Equal(t, "[1 1 0 - 1]", tail(c.Consumed, 5))
+	require.Equal(t, "[3]", tail(c.Lag, 1), "a partition without a commit counts")
 }
 
 func TestSeriesAreBoundedAndIdleOnesGiveWay(t *testing.T) { // history.T1

@@ -3,6 +3,8 @@ package history
 import (
 	"crypto/sha256"
 	"time"
+
+	"github.com/kbroker/kbroker/internal/admin"
 )
 
 // state tells how much of a figure is known.
@@ -40,36 +42,36 @@ func (t *track) fill(first, last int64, value float64, s state) {
 
 // sum adds a number of each partition, as far as they are known.
 type sum struct {
-	total          int64
-	known, missing int
+	admin.Figure
 	// shape identifies the known partitions. Two totals can be subtracted only if they have the same.
 	shape uint64
 }
 
 // add takes a negative number as unknown.
 func (s *sum) add(partition int32, n int64) {
-	if n < 0 {
-		s.missing++
-		return
-	}
 	const prime = 1099511628211
-	s.total += n
-	s.known++
-	s.shape = (s.shape ^ uint64(partition+1)) * prime
+	s.Add(n)
+	if n >= 0 {
+		s.shape = (s.shape ^ uint64(partition+1)) * prime
+	}
 }
 
 func (s *sum) state() state {
 	switch {
-	case s.known == 0:
+	case s.Known == 0:
 		return unknown
-	case s.missing > 0:
+	case s.Unknown > 0:
 		return partial
 	}
 	return complete
 }
 
 // reading is one sample of a topic, or of a group in one topic. A topic has no lag.
-type reading struct{ position, lag sum }
+type reading struct {
+	position, lag sum
+	// stopped is set for a group whose members have left.
+	stopped bool
+}
 
 // series is the history of one reading.
 type series struct {
@@ -142,13 +144,14 @@ func (t *table) add(in interval, readings map[key]reading, all bool) {
 
 func (s *series) add(in interval, r reading) {
 	rate, rateState := 0.0, unknown
-	moved := r.position.total - s.last.position.total // it is negative after a reset of offsets or a truncation
-	if in.elapsed > 0 && s.seen == in.first-1 && r.position.shape == s.last.position.shape && moved >= 0 {
+	moved := r.position.Sum - s.last.position.Sum
+	isReset := moved < 0 || (moved > 0 && r.stopped && s.last.stopped) // A truncation looks the same.
+	if in.elapsed > 0 && s.seen == in.first-1 && r.position.shape == s.last.position.shape && !isReset {
 		rate, rateState = float64(moved)/in.elapsed.Seconds(), r.position.state()
 	}
 	s.rate.fill(in.first, in.last, rate, rateState)
 	if s.lag != nil {
-		s.lag.fill(in.first, in.last, float64(r.lag.total), r.lag.state())
+		s.lag.fill(in.first, in.last, float64(r.lag.Sum), r.lag.state())
 	}
 	if r != s.last {
 		s.changed = in.last

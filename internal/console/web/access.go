@@ -96,6 +96,8 @@ func (c *call) setPassword(ctx context.Context) (object, error) {
 	var body struct {
 		Password   string
 		Mechanisms []string
+		// Create refuses a user who exists.
+		Create bool
 	}
 	if err := decode(c.request, &body); err != nil {
 		return nil, err
@@ -105,6 +107,9 @@ func (c *call) setPassword(ctx context.Context) (object, error) {
 		return nil, err
 	}
 	isNew := len(credentials) == 0
+	if body.Create && !isNew {
+		return nil, failf(http.StatusConflict, "the user %s exists already", c.name)
+	}
 	for _, name := range body.Mechanisms {
 		m, ok := scram.ParseMechanism(name)
 		if !ok {

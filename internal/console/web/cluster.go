@@ -67,6 +67,7 @@ func silentVoters(q *admin.Quorum) []int32 {
 func (c *call) transactions(ctx context.Context) (object, error) {
 	known, err := c.client.Transactions(ctx)
 	c.optional("transactional ids", err)
+	c.optional("the groups that transactions block", admin.FindBlockedGroups(ctx, c.client, known))
 	hanging, err := c.hangingTransactions(ctx)
 	if c.optional("hanging transactions", err); err != nil {
 		hanging = nil
@@ -98,11 +99,11 @@ func (c *call) hangingTransactions(ctx context.Context) ([]admin.OpenTransaction
 }
 
 func (c *call) compaction(ctx context.Context) (object, error) {
-	partitions, err := compaction.Describe(ctx, c.client)
+	partitions, missing, err := compaction.DescribeWithMissing(ctx, c.client)
 	if err != nil {
 		return nil, err
 	}
 	unread := compaction.UnreadInTopics(ctx, c.client)
 	compaction.AddErasures(ctx, c.client, partitions)
-	return object{"partitions": partitions, "unreadTombstones": unread}, nil
+	return object{"partitions": partitions, "unreadTombstones": unread, "delays": compaction.Delays(partitions, missing)}, nil
 }

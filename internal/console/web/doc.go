@@ -25,4 +25,6 @@
 //	web.W9  A user whom the brokers refuse gets that answer before a body, a search, a key or a schema is parsed.
 //	web.W10  A record goes to the partition of its key, unless the user chooses another. In doubt, the pages ask and send nothing.
 //	web.W11  A page that refreshes itself causes no denial. What the user may not see is named as missing, with the permission.
+//	web.W12  What could not be asked never looks like zero, none or fine. A sum is an admin.Figure, and an answer with gaps is marked
+//	    as incomplete, so that no empty list of its page says that there is nothing.
 package web

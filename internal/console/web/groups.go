@@ -17,28 +17,17 @@ type groupRow struct {
 	Members    int              `json:"members"`
 	Lag        int64            `json:"lag"`
 	LagByTopic map[string]int64 `json:"lagByTopic"`
+	// AtLeast has an entry of LagByTopic under a name such as lagByTopic.orders.
+	AtLeast admin.LowerBounds `json:"atLeast,omitempty"`
 	// NoCommits tells why the lag is unknown.
 	NoCommits bool `json:"noCommits,omitempty"`
 }
 
-// sumLag differs from Group.Lag in that a partition whose leader is silent makes the sums unknown. Partitions without a commit do
-// not count, and a sum of only such partitions is unknown too.
-func sumLag(g *admin.Group) (total int64, byTopic map[string]int64) {
-	byTopic = map[string]int64{}
-	for _, p := range g.Partitions {
-		if p.Committed >= 0 {
-			total, byTopic[p.Topic] = addKnown(total, p.Lag), addKnown(byTopic[p.Topic], p.Lag)
-		}
+func (r *groupRow) describe(g *admin.Group) {
+	r.Members, r.Lag, r.AtLeast, r.NoCommits = len(g.Members), g.Lag, g.AtLeast, len(g.CommittedTopics()) == 0
+	for topic, lag := range g.LagByTopic() {
+		r.LagByTopic[topic] = r.AtLeast.Put("lagByTopic."+topic, lag)
 	}
-	if len(byTopic) == 0 {
-		total = -1
-	}
-	for _, p := range g.Partitions {
-		if _, committed := byTopic[p.Topic]; !committed {
-			byTopic[p.Topic] = -1
-		}
-	}
-	return total, byTopic
 }
 
 func (c *call) groups(ctx context.Context) (object, error) {
@@ -48,7 +37,7 @@ func (c *call) groups(ctx context.Context) (object, error) {
 	}
 	rows, byName := make([]groupRow, len(listed)), map[string]*groupRow{}
 	for i, g := range listed {
-		rows[i], byName[g.Group] = groupRow{g, -1, -1, map[string]int64{}, false}, &rows[i]
+		rows[i], byName[g.Group] = groupRow{GroupSummary: g, Members: -1, Lag: -1, LagByTopic: map[string]int64{}}, &rows[i]
 	}
 	var names []string
 	for _, g := range c.client.Rights.DescribableGroups(ctx, listed) {
@@ -60,10 +49,7 @@ func (c *call) groups(ctx context.Context) (object, error) {
 	described, err := c.client.DescribeGroups(ctx, names...)
 	c.optional("members and lag", err)
 	for _, g := range described {
-		row := byName[g.Group]
-		row.Members = len(g.Members)
-		row.Lag, row.LagByTopic = sumLag(g)
-		row.NoCommits = !slices.ContainsFunc(g.Partitions, func(p admin.GroupOffset) bool { return p.Committed >= 0 })
+		byName[g.Group].describe(g)
 	}
 	return object{"groups": rows}, nil
 }
@@ -81,7 +67,6 @@ func (c *call) group(ctx context.Context) (object, error) {
 	if err != nil {
 		return nil, err
 	}
-	g.Lag, _ = sumLag(g)
 	g.Rebalances = admin.RebalancesOf(ctx, c.client, g)
 	g.Notes = admin.ExplainLag(ctx, c.client, g)
 	return object{"group": compaction.Group{Group: g, Unread: compaction.UnreadByGroup(ctx, c.client, g)}}, nil
@@ -105,8 +90,7 @@ func (c *call) offsetsAt(ctx context.Context) (object, error) {
 	if err != nil || len(g.Partitions) == 0 {
 		return object{"offsets": offsets}, err
 	}
-	_, topics := sumLag(g)
-	listed, err := admin.OffsetsAfter(ctx, c.client.Kadm, time.UnixMilli(max(0, at)), slices.Collect(maps.Keys(topics)))
+	listed, err := admin.OffsetsAfter(ctx, c.client.Kadm, time.UnixMilli(max(0, at)), slices.Collect(maps.Keys(g.LagByTopic())))
 	for _, p := range g.Partitions {
 		offsets = append(offsets, offset{p.Topic, p.Partition, admin.OffsetOf(listed, p.Topic, p.Partition)})
 	}

@@ -151,6 +151,9 @@ func (j *keyJob) confirm(expect int, exclude []string) (auditlog.Details, error)
 func (j *keyJob) erase(ctx context.Context) *keyJobStatus {
 	rc := j.plan.Receipt
 	err := j.request.Begin(ctx, j.plan)
+	if errors.As(err, new(*keys.RefusedError)) {
+		return &keyJobStatus{State: stateFailed, Error: explain(err)}
+	}
 	if err == nil {
 		err = j.request.Await(ctx, rc, func(obstacles []compaction.ErasureObstacle) {
 			run := rc.Compaction()

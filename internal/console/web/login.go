@@ -203,7 +203,8 @@ func (s *Server) cookieName() string {
 
 func (s *Server) sessionOf(r *http.Request) *session {
 	if cookie, err := r.Cookie(s.cookieName()); err == nil && s.HasLogin() {
-		return s.sessions.find(cookie.Value)
+		// Even a paused page keeps asking whether its session has ended, which must not keep that alive.
+		return s.sessions.lookUp(cookie.Value, r.URL.Path != "/api/session")
 	}
 	return s.sessions.find("")
 }
@@ -262,7 +263,7 @@ func (s *Server) describeSession(r *http.Request) ([]byte, error) {
 	if s.o.SignOn != nil {
 		answer["signOn"] = s.o.SignOn.ConsoleURL()
 	}
-	if found, err := s.requireSession(r); err == nil {
+	if found, err := s.requireSession(r); err == nil && statusOf(s.recheck(r.Context(), found)) != http.StatusUnauthorized {
 		answer["user"], answer["access"], answer["node"], answer["version"] = found.user, levelNames[s.o.Policy.level], s.o.NodeID, s.o.Version
 		answer["schemas"] = s.hasRegistry()
 		answer["principal"], answer["restricted"] = found.principal(), s.isRestricted(found)

@@ -90,7 +90,7 @@ func TestConsoleReadsRecordsOfTransactions(t *testing.T) {
 				require.NoError(t, cl.EndTransaction(w.Context(), value == "kept"))
 			}
 		}
-		require.Regexp(t, `pending.*"unstable".*dropped.*"aborted".*kept","size":4},"headers":\[\]}`, v.ask(200, "api/records?name=t", ""))
+		require.Regexp(t, `pending.*"unstable".*dropped.*"aborted".*kept","size":4},"headers":\[\],"topicId"`, v.ask(200, "api/records?name=t", ""))
 		require.Contains(t, v.ask(200, "api/records?name=t&from=record&at=2", ""), `"from":2,"to":3`)
 		require.Contains(t, v.ask(200, "api/records?name=t&from=time&at=1", ""), `"from":0,"to":5`)
 		require.Regexp(t, `"hanging":\[\].*"Ongoing"`, v.ask(200, "api/transactions", ""))

@@ -49,7 +49,8 @@ func (c *call) place(ctx context.Context, t *kadm.TopicDetail, records []*kgo.Re
 	if len(keyed) == 0 {
 		return nil
 	}
-	for i, evidence := range c.gatherEvidence(ctx, t, keyed) {
+	gathered, isNewTopic := c.gatherEvidence(ctx, t, keyed)
+	for i, evidence := range gathered {
 		partition, doubt := evidence.Decide()
 		switch {
 		case doubt == "":
@@ -57,6 +58,8 @@ func (c *call) place(ctx context.Context, t *kadm.TopicDetail, records []*kgo.Re
 			partition = placement.Partitioners[choice.IfUnclear](keyed[i].Key, len(t.Partitions))
 		case choice.IfUnclear == "origin" && evidence.Origin != placement.Unknown:
 			partition = evidence.Origin
+		case isNewTopic && evidence.Origin == placement.Unknown: // Somebody has to write the first keys.
+			partition = placement.Java(keyed[i].Key, len(t.Partitions))
 		case choice.IfUnclear == "":
 			partition = evidence.Guess(placement.Java(keyed[i].Key, len(t.Partitions)))
 			c.client.Warnf("partition %d is a guess: %s", partition, doubt)
@@ -70,8 +73,8 @@ func (c *call) place(ctx context.Context, t *kadm.TopicDetail, records []*kgo.Re
 }
 
 // gatherEvidence looks the keys of records up, and compares the topic's newest keys with the known partitioners.
-func (c *call) gatherEvidence(ctx context.Context, t *kadm.TopicDetail, records []*kgo.Record) []placement.Evidence {
-	evidence := make([]placement.Evidence, len(records))
+func (c *call) gatherEvidence(ctx context.Context, t *kadm.TopicDetail, records []*kgo.Record) (evidence []placement.Evidence, isNewTopic bool) {
+	evidence = make([]placement.Evidence, len(records))
 	unsearched := keys.ErrMayNotLookUp
 	if slices.Contains(t.AuthorizedOperations, kadm.OpRead) {
 		wanted := make([][]byte, len(records))
@@ -85,6 +88,7 @@ func (c *call) gatherEvidence(ctx context.Context, t *kadm.TopicDetail, records 
 		defer cancel()
 		evidence, unsearched = c.keyedTopic().Evidence(looking, sample, wanted)
 		unsearched = cmp.Or(unsearched, sampleErr)
+		isNewTopic = unsearched == nil && sample.IsNewTopic()
 	}
 	for i, r := range records {
 		evidence[i].Origin = r.Partition
@@ -92,7 +96,7 @@ func (c *call) gatherEvidence(ctx context.Context, t *kadm.TopicDetail, records 
 			evidence[i].Unsearched = explain(unsearched)
 		}
 	}
-	return evidence
+	return evidence, isNewTopic
 }
 
 // formerPartition returns the partition of the target in which a record of the source has been, or placement.Unknown.

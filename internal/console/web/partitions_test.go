@@ -41,7 +41,13 @@ func TestRecordsGoWhereTheirKeysAre(t *testing.T) { // web.W10
 			}
 			require.Equal(w, want, answer.Partition, body)
 		}
-		require.Contains(w, root.ask(409, produce, tombstone(0, "ask")), "not in the topic")
+		const first = "api/topic/produce?name=new"
+		root.ask(200, "api/topic/create?name=new", `{"partitions":6}`)
+		for i := range 3 {
+			goesTo(placement.Java(key(i), 6), root, first, tombstone(i, "ask"))
+		}
+		root.ask(200, first, fmt.Sprintf(`{"key":%q,"partition":%d}`, encoded(3), (placement.Java(key(3), 6)+1)%6))
+		require.Contains(w, root.ask(409, first, tombstone(4, "ask")), "not in the topic")
 		root.ask(400, produce, tombstone(0, "murmur"))
 		root.ask(400, produce, `{"key":"","partition":-1}`)
 

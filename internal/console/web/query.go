@@ -29,7 +29,7 @@ func parseQuery(topic string, params url.Values, isNewest browse.IsNewest) (q br
 	}
 	q = browse.Query{
 		Topic: topic, Last: browse.MaxPartitions - 1, From: cmp.Or(params.Get("from"), browse.FromNewest), At: number("at", params.Get("at")),
-		Since: number("since", params.Get("since")), Before: number("before", params.Get("before")), Late: flag("late"),
+		Since: number("since", params.Get("since")), Before: number("before", params.Get("before")),
 		Columns: params.Get("columns"), KeyDecoder: params.Get("decoder"), ValueDecoder: params.Get("valueDecoder"),
 	}
 	if flag("table") {
@@ -40,7 +40,7 @@ func parseQuery(topic string, params url.Values, isNewest browse.IsNewest) (q br
 		q.First, q.Last = number("partition", cmp.Or(first, chosen)), number("partition", cmp.Or(last, first))
 	}
 	for position := range strings.FieldsFuncSeq(params.Get("cursor"), func(r rune) bool { return r == ',' }) {
-		if q.Cursor = append(q.Cursor, number("cursor", position)); len(q.Cursor) == browse.MaxPartitions {
+		if q.Cursor = append(q.Cursor, number("cursor", position)); len(q.Cursor) > browse.MaxPartitions {
 			break
 		}
 	}

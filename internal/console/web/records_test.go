@@ -2,6 +2,7 @@ package web_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -20,7 +21,7 @@ func (v *visitor) page(path string) (page browse.Page, offsets []int64) {
 	return page, offsets
 }
 
-func TestATimeRangeTellsWhatItLeavesOut(t *testing.T) { // browse.B2
+func TestATimeRangeCoversRecordsThatAreOutOfOrder(t *testing.T) { // browse.B2
 	inWorld(t, nil, func(w *world) {
 		w.create("t")
 		c, v := w.client(), w.visitor()
@@ -30,11 +31,16 @@ func TestATimeRangeTellsWhatItLeavesOut(t *testing.T) { // browse.B2
 			require.NoError(t, c.ProduceSync(w.Context(), r).FirstErr())
 		}
 		for query, want := range map[string]string{
-			"since=20&before=40": "[3 1] 2", "since=20&before=40&late=1&from=oldest": "[1 3 5] 0", "since=50": "[] 0", "before=5": "[] 6",
-			"field=odd&text=1&field3=ms&text3=2": "[5 1] 0",
+			"since=20&before=40": "[3 1 5]", "since=20&before=40&from=oldest": "[1 3 5]", "since=50": "[]", "before=5": "[]",
+			"since=21&before=30": "[5]", "field=odd&text=1&field3=ms&text3=2": "[5 1]",
 		} {
-			page, offsets := v.page("api/records?name=t&" + query)
-			require.Equal(t, want, fmt.Sprint(offsets, page.Skipped), query)
+			page, found := v.page("api/records?name=t&" + query)
+			for page.Next != nil {
+				var more []int64
+				page, more = v.page("api/records?name=t&" + query + "&cursor=" + strings.ReplaceAll(strings.Trim(fmt.Sprint(page.Next), "[]"), " ", ","))
+				found = append(found, more...)
+			}
+			require.Equal(t, want, fmt.Sprint(found), query)
 		}
 		for query, want := range map[string]string{"since=2&before=2": "range is empty", "text9=a": "numbers 2 to 8", "columns=a..b": "want a path"} {
 			require.Contains(t, v.ask(400, "api/records?name=t&"+query, ""), want)
@@ -63,7 +69,7 @@ func TestRecordsAreSentAgainUntilOneFails(t *testing.T) {
 		originals, _ := root.page("api/records?name=dead&from=oldest")
 		copies, offsets := root.page("api/records?name=table&from=oldest")
 		require.Len(t, offsets, 2)
-		copies.Records[0].Timestamp = originals.Records[0].Timestamp
+		copies.Records[0].Timestamp, copies.Records[0].TopicID = originals.Records[0].Timestamp, originals.Records[0].TopicID
 		require.Equal(t, originals.Records[0], copies.Records[0])
 		require.Equal(t, "k: no key", copies.Records[1].Key.Text+": "+copies.Records[1].Value.Text)
 		require.Contains(t, auditLines(w), `User:carol ConsoleTopicResend success topic:table `+

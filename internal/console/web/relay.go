@@ -108,7 +108,7 @@ func (s *Server) relay(r *http.Request) ([]byte, error) {
 
 // ServeRelayed answers a request that another broker has received for a session of this one.
 func (s *Server) ServeRelayed(ctx context.Context, q *private.ConsoleRequest) *private.ConsoleResponse {
-	if s.o.SignOn == nil || !s.HasLogin() || s.sessions.find(q.Session) == nil {
+	if s.o.SignOn == nil || !s.HasLogin() || s.sessions.lookUp(q.Session, false) == nil {
 		return &private.ConsoleResponse{ErrorCode: kerr.ResourceNotFound.Code}
 	}
 	body, err := s.serveRelayed(ctx, q)

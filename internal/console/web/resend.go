@@ -6,10 +6,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/admin/placement"
 	"github.com/kbroker/kbroker/internal/admin/schemas"
 	"github.com/kbroker/kbroker/internal/console/browse"
@@ -20,6 +22,8 @@ const maxResent = 100
 
 type resendRequest struct {
 	Records []browse.Position
+	// SourceID, unless it is empty, is the id of the topic in which the user has seen the records.
+	SourceID string
 	// SamePartition keeps the number of each record's partition, whatever partitionChoice says.
 	SamePartition bool
 	partitionChoice
@@ -53,6 +57,8 @@ func (c *call) resend(ctx context.Context) (object, error) {
 	switch {
 	case err != nil:
 		return nil, err
+	case body.SourceID != "" && body.SourceID != admin.SummaryOf(source).ID:
+		return nil, failf(http.StatusConflict, "nothing was sent, because topic %s was deleted and created again: load the page again", source.Topic)
 	case len(body.Records) == 0 || len(body.Records) > maxResent:
 		return nil, fmt.Errorf("the request has %d records: want 1 to %d", len(body.Records), maxResent)
 	case body.Edit != nil && len(body.Records) > 1:

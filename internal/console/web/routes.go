@@ -123,7 +123,7 @@ type call struct {
 // optional turns the failure of a part of an answer into a warning.
 func (c *call) optional(part string, err error) {
 	if err != nil {
-		c.client.Warn(part + ": " + explain(err))
+		admin.Lackf(c.client, "%s: %s", part, explain(err))
 	}
 }
 
@@ -146,23 +146,30 @@ func (s *Server) inSession(rt route) sessionHandler {
 		if rt.cached {
 			return session.cache.get(r.Context(), rt.pattern, func() ([]byte, error) { return c.run(r.Context(), rt) })
 		}
-		body, err := c.run(r.Context(), rt)
-		if c.repeated && err == nil {
-			return body, nil
+		if id := r.URL.Query().Get("once"); id != "" && rt.level == levelWrite {
+			return c.runOnce(rt, id)
 		}
-		if rt.level == levelWrite {
-			session.cache.clear()
-		}
-		c.recordCall(rt, err)
-		return body, err
+		return c.runAndRecord(r.Context(), rt)
 	}
+}
+
+func (c *call) runAndRecord(ctx context.Context, rt route) ([]byte, error) {
+	body, err := c.run(ctx, rt)
+	if c.repeated && err == nil {
+		return body, nil
+	}
+	if rt.level == levelWrite {
+		c.session.cache.clear()
+	}
+	c.recordCall(rt, err)
+	return body, err
 }
 
 // readRetries bounds how often a read is repeated after a network error. The client sends some requests to any broker, and
 // can give up at a dead one although others would answer.
 const readRetries = 4
 
-// run adds the time, from which the page computes rates, and the warnings to an answer.
+// run adds the time, from which the page computes rates, and the warnings to an answer. It marks one whose lists may lack entries.
 func (c *call) run(ctx context.Context, rt route) ([]byte, error) {
 	slots := c.server.queries
 	if rt.level == levelRead {
@@ -186,5 +193,8 @@ func (c *call) run(ctx context.Context, rt route) ([]byte, error) {
 		return nil, c.explainDenial(rt, err)
 	}
 	answer["at"], answer["warnings"] = began.UnixMilli(), warnings
+	if admin.IsIncomplete(c.client) {
+		answer["incomplete"] = true
+	}
 	return marshal(answer)
 }

@@ -38,11 +38,12 @@ type session struct {
 	// user is empty for a typed OAuth token, whose principal only the brokers know.
 	user string
 	// owner is what maxSessionsPerUser counts by: the user, or else the OAuth token.
-	owner  string
-	login  sasl.Mechanism
-	client *kgo.Client
-	cache  cache
-	audit  atomic.Pointer[auditJob]
+	owner    string
+	login    sasl.Mechanism
+	client   *kgo.Client
+	cache    cache
+	outcomes outcomes
+	audit    atomic.Pointer[auditJob]
 	// coordinators is used instead of client for the routes that ask coordinators.
 	coordinators renewedClient
 	// grant is nil unless the user has come through single sign-on.
@@ -143,13 +144,18 @@ func (t *sessions) remove(s *session) {
 }
 
 // find returns the session of a token, or nil, and restarts its idle time.
-func (t *sessions) find(token string) *session {
+func (t *sessions) find(token string) *session { return t.lookUp(token, true) }
+
+// lookUp is find that restarts the idle time only if the session isUsed.
+func (t *sessions) lookUp(token string, isUsed bool) *session {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, s := range t.open {
 		if subtle.ConstantTimeCompare([]byte(s.token), []byte(token)) == 1 && s.ctx.Err() == nil {
-			s.idle.Reset(s.idleTime())
-			s.used = time.Now()
+			if isUsed {
+				s.idle.Reset(s.idleTime())
+				s.used = time.Now()
+			}
 			return s
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -18,9 +19,10 @@ import (
 // topicRow sums up a topic. A sum is -1 if one of its parts is unknown.
 type topicRow struct {
 	admin.TopicSummary
-	Policy          string `json:"cleanupPolicy,omitempty"`
-	Offline         int    `json:"offline"`
-	UnderReplicated int    `json:"underReplicated"`
+	Policy          string            `json:"cleanupPolicy,omitempty"`
+	Offline         int64             `json:"offline"`
+	UnderReplicated int64             `json:"underReplicated"`
+	AtLeast         admin.LowerBounds `json:"atLeast,omitempty"`
 	// Records is nil if a partition is not counted.
 	Records *admin.RecordCount `json:"records,omitempty"`
 	// Offsets counts those that are retained, and Written all that were ever assigned.
@@ -38,19 +40,27 @@ type topicRow struct {
 type partitionRow struct {
 	admin.Partition
 	Bytes int64 `json:"bytes"`
+	// Silent lists the replicas that count as in sync, but whose brokers do not answer.
+	Silent []int32 `json:"silent,omitempty"`
 }
 
 // measures are the offsets and sizes of partitions, as far as they are known.
 type measures struct {
 	starts, ends kadm.ListedOffsets
 	sizes        admin.ReplicaSizes
+	brokers      map[int32]*admin.Broker
 }
 
 // measure asks about topics. only limits the question for sizes; nil asks for all.
 func (c *call) measure(ctx context.Context, topics []string, only kadm.TopicsSet) (m measures) {
-	var err error
+	var err, brokersErr error
+	var probing sync.WaitGroup
+	probing.Go(func() { m.brokers, brokersErr = admin.BrokerStates(ctx, c.client) })
 	m.starts, m.ends, err = admin.OffsetRanges(ctx, c.client.Kadm, topics)
+	probing.Wait()
 	c.optional("offsets", err)
+	c.optional("the states of the brokers", brokersErr)
+	c.client.WarnMissing("offsets", admin.FailedOffsets(m.ends))
 	if !c.client.Rights.OnCluster(ctx, kadm.OpDescribe) {
 		return m
 	}
@@ -63,26 +73,39 @@ func (c *call) measure(ctx context.Context, topics []string, only kadm.TopicsSet
 }
 
 func (m *measures) describe(t *kadm.TopicDetail) (row topicRow, partitions []partitionRow) {
-	row.TopicSummary, row.KnownBytes = admin.SummaryOf(t), -1
+	var offsets, written, bytes, offline, underReplicated admin.Figure
 	for _, detail := range t.Partitions.Sorted() {
-		p := partitionRow{admin.PartitionOf(detail, m.starts, m.ends), -1}
+		p := partitionRow{Partition: admin.PartitionOf(detail, m.starts, m.ends), Bytes: -1}
 		if tp := (model.TopicPartition{Topic: t.Topic, Partition: detail.Partition}); len(m.sizes[tp]) > 0 {
 			p.Bytes = m.sizes.Largest(tp)
-			row.KnownBytes = max(0, row.KnownBytes) + p.Bytes
 		}
-		retained := int64(-1)
-		if p.Start >= 0 && p.End >= 0 {
-			retained = max(0, p.End-p.Start)
+		if p.Leader >= 0 {
+			p.Silent = admin.SilentAmong(p.InSync, func(id int32) *admin.Broker { return m.brokers[id] })
 		}
-		row.Offsets, row.Written, row.Bytes = addKnown(row.Offsets, retained), addKnown(row.Written, p.End), addKnown(row.Bytes, p.Bytes)
-		if p.Leader < 0 {
-			row.Offline++
-		} else if len(p.InSync) < len(p.Replicas) {
-			row.UnderReplicated++
-		}
+		offsets.Add(admin.Lag(-1, p.Start, p.End))
+		written.Add(p.End)
+		bytes.Add(p.Bytes)
+		offline.Add(countIf(p.Leader < 0, slices.Contains(p.Silent, p.Leader)))
+		underReplicated.Add(countIf(p.Leader >= 0 && len(p.InSync) < len(p.Replicas), len(p.Silent) > 0))
 		partitions = append(partitions, p)
 	}
+	row = topicRow{TopicSummary: admin.SummaryOf(t), Offsets: offsets.Total(), Written: written.Total(), Bytes: bytes.Total(), KnownBytes: -1}
+	row.Offline, row.UnderReplicated = row.AtLeast.Put("offline", offline), row.AtLeast.Put("underReplicated", underReplicated)
+	if bytes.Known > 0 {
+		row.KnownBytes = bytes.Sum
+	}
 	return row, partitions
+}
+
+// countIf returns what one partition adds to a count of troubled ones.
+func countIf(certainly, possibly bool) int64 {
+	switch {
+	case certainly:
+		return 1
+	case possibly:
+		return -1
+	}
+	return 0
 }
 
 // countTime is short, because a page asks again and the brokers go on where they have stopped.
@@ -103,14 +126,6 @@ func (c *call) countRecords(ctx context.Context, topics []topicRow, partitions [
 			topics[i].Records = topics[i].Records.Plus(p.Records)
 		}
 	}
-}
-
-// addKnown adds two numbers for which -1 means unknown.
-func addKnown(a, b int64) int64 {
-	if a < 0 || b < 0 {
-		return -1
-	}
-	return a + b
 }
 
 func (c *call) topics(ctx context.Context) (object, error) {

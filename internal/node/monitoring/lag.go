@@ -5,12 +5,14 @@ import (
 	"context"
 	"fmt"
 	"hash/crc32"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator/group/offsets"
@@ -26,18 +28,19 @@ var (
 	lagFamily family
 	lagBound  = fmt.Sprintf(" The group's coordinator reports it, with at most %d series per broker.", maxLagSeries)
 
-	descTopicLag     = lagFamily.add("kbroker_consumer_lag", "Offsets between a group's commits and the high watermarks, summed over a topic's partitions."+lagBound, "group", "topic")
-	descPartitionLag = lagFamily.add("kbroker_consumer_partition_lag", "Offsets between a group's commit and the high watermark of a partition."+lagBound, "group", "topic", "partition")
+	descTopicLag     = lagFamily.add("kbroker_consumer_lag", "Offsets that a group has yet to read, summed over all partitions of a topic in which it has a commit."+lagBound, "group", "topic")
+	descPartitionLag = lagFamily.add("kbroker_consumer_partition_lag", "Offsets that a group has yet to read in a partition. Without a commit there, the whole partition counts."+lagBound, "group", "topic", "partition")
 	descCommitted    = lagFamily.add("kbroker_consumer_committed_offset", "Offset that a group has committed for a partition."+lagBound, "group", "topic", "partition")
-	descOmitted      = lagFamily.add("kbroker_consumer_lag_omitted_partitions", "Committed offsets whose lag is not reported by partition, because the partition's leader gave no answer (unavailable) or there are too many series (limit).", "reason")
+	descSubscribed   = lagFamily.add("kbroker_consumer_subscribed", "1 if members of a group are subscribed to a topic in which it has a commit, and otherwise 0."+lagBound, "group", "topic")
+	descOmitted      = lagFamily.add("kbroker_consumer_lag_omitted_partitions", "Partitions of groups whose lag is not reported, because the partition's leader gave no answer (unavailable) or there are too many series (limit).", "reason")
 )
 
 // Lag is a prometheus.Collector of the lag of the groups that one broker coordinates. Its functions are called concurrently.
 type Lag struct {
 	// Commits returns the offsets of those groups. Lag may reorder the slice.
 	Commits func(context.Context) []offsets.TopicCommits
-	// HighWatermarks leaves out the partitions that are unavailable.
-	HighWatermarks func(context.Context, map[model.TopicPartition]struct{}) map[model.TopicPartition]int64
+	// Ranges leaves out the partitions that are unavailable.
+	Ranges func(context.Context, map[model.TopicPartition]struct{}) map[model.TopicPartition]Range
 }
 
 // Describe implements prometheus.Collector.
@@ -53,53 +56,62 @@ func (l *Lag) Collect(ch chan<- prometheus.Metric) {
 		return cmp.Or(strings.Compare(a.Group, b.Group), strings.Compare(a.Topic, b.Topic))
 	})
 	var unavailable, overLimit int
-	wanted := map[model.TopicPartition]struct{}{}
+	wanted, topics := map[model.TopicPartition]struct{}{}, map[string]bool{}
 	for i, c := range commits {
 		if i >= maxLagSeries {
-			overLimit += len(c.Partitions)
-			continue
-		}
-		for _, p := range c.Partitions {
-			wanted[model.TopicPartition{Topic: c.Topic, Partition: p.Partition}] = struct{}{}
+			overLimit += c.TopicPartitions
+		} else if !topics[c.Topic] {
+			topics[c.Topic] = true
+			for p := range int32(c.TopicPartitions) {
+				wanted[model.TopicPartition{Topic: c.Topic, Partition: p}] = struct{}{}
+			}
 		}
 	}
-	s, ends, room := scrape(ch), l.HighWatermarks(ctx, wanted), maxLagSeries
+	s, ranges, room := scrape(ch), l.Ranges(ctx, wanted), maxLagSeries
 	for _, c := range commits[:min(len(commits), maxLagSeries)] {
-		byPartition := len(c.Partitions) <= room
+		byPartition := c.TopicPartitions <= room
 		if byPartition {
-			room -= len(c.Partitions)
+			room -= c.TopicPartitions
 		} else {
-			overLimit += len(c.Partitions)
+			overLimit += c.TopicPartitions
 		}
-		unavailable += s.lag(c, ends, byPartition)
+		unavailable += s.lag(c, ranges, byPartition)
 	}
 	s.gauge(descOmitted, int64(unavailable), "unavailable")
 	s.gauge(descOmitted, int64(overLimit), "limit")
 }
 
-// lag reports one group's lag in one topic, and returns the number of partitions that ends lacks.
-func (s scrape) lag(c offsets.TopicCommits, ends map[model.TopicPartition]int64, byPartition bool) (unavailable int) {
-	group, sum := groupLabel(c.Group), int64(0)
+// lag reports one group's lag in one topic, and returns the number of partitions that ranges lacks.
+func (s scrape) lag(c offsets.TopicCommits, ranges map[model.TopicPartition]Range, byPartition bool) (unavailable int) {
+	group, commits := groupLabel(c.Group), slices.Repeat([]int64{-1}, c.TopicPartitions)
 	for _, p := range c.Partitions {
-		end, known := ends[model.TopicPartition{Topic: c.Topic, Partition: p.Partition}]
-		if !known {
-			unavailable++
-		}
-		lag := max(0, end-p.Offset) // a client may commit any offset
-		sum += lag
-		if !byPartition {
-			continue
-		}
-		partition := strconv.Itoa(int(p.Partition))
-		s.gauge(descCommitted, p.Offset, group, c.Topic, partition)
-		if known {
-			s.gauge(descPartitionLag, lag, group, c.Topic, partition)
+		if int(p.Partition) < len(commits) {
+			commits[p.Partition] = p.Offset
 		}
 	}
-	if unavailable == 0 { // monitoring.O3
-		s.gauge(descTopicLag, sum, group, c.Topic)
+	var sum admin.Figure
+	for p, committed := range commits {
+		lag := int64(-1)
+		if r, known := ranges[model.TopicPartition{Topic: c.Topic, Partition: int32(p)}]; known {
+			lag = admin.Lag(committed, r.Start, r.RecordsEnd)
+		}
+		sum.Add(lag)
+		if byPartition && committed >= 0 {
+			s.gauge(descCommitted, committed, group, c.Topic, strconv.Itoa(p))
+		}
+		if byPartition && lag >= 0 {
+			s.gauge(descPartitionLag, lag, group, c.Topic, strconv.Itoa(p))
+		}
 	}
-	return unavailable
+	if sum.Unknown == 0 { // monitoring.O3
+		s.gauge(descTopicLag, sum.Sum, group, c.Topic)
+	}
+	subscribed := int64(0)
+	if c.Subscribed {
+		subscribed = 1
+	}
+	s.gauge(descSubscribed, subscribed, group, c.Topic)
+	return sum.Unknown
 }
 
 // groupLabel turns a group id into a label value. An id may be any 32 KiB of bytes, but Prometheus requires UTF-8. The checksum

@@ -20,12 +20,12 @@ func lagValues(t *testing.T, groups ...string) map[string][]float64 {
 	r.MustRegister(&Lag{
 		Commits: func(context.Context) (out []offsets.TopicCommits) {
 			for _, g := range groups {
-				out = append(out, offsets.TopicCommits{Group: g, Topic: "t", Partitions: []offsets.PartitionCommit{{Offset: 4}, {Partition: 1, Offset: 12}}})
+				out = append(out, offsets.TopicCommits{Group: g, Topic: "t", TopicPartitions: 2, Partitions: []offsets.PartitionCommit{{Offset: 4}, {Partition: 1, Offset: 12}}})
 			}
 			return out
 		},
-		HighWatermarks: func(context.Context, map[model.TopicPartition]struct{}) map[model.TopicPartition]int64 {
-			return map[model.TopicPartition]int64{{Topic: "t"}: 10, {Topic: "t", Partition: 1}: 10}
+		Ranges: func(context.Context, map[model.TopicPartition]struct{}) map[model.TopicPartition]Range {
+			return map[model.TopicPartition]Range{{Topic: "t"}: {RecordsEnd: 10}, {Topic: "t", Partition: 1}: {RecordsEnd: 10}}
 		},
 	})
 	families, err := r.Gather()

@@ -6,14 +6,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
 const (
-	// latestOffset is the timestamp with which ListOffsets asks for the high watermark.
-	latestOffset = -1
 	// listOffsetsVersion is served by every release of kbroker.
 	listOffsetsVersion = 7
 )
@@ -24,7 +23,7 @@ type LocalBroker interface {
 	ListOffsets(context.Context, broker.ListOffsetsRequest) []broker.ListedOffset
 }
 
-// Leaders asks the leaders of partitions for their high watermarks. It is safe for concurrent use.
+// Leaders asks the leaders of partitions for their offsets. It is safe for concurrent use.
 type Leaders struct {
 	NodeID int32
 	Local  LocalBroker
@@ -32,31 +31,51 @@ type Leaders struct {
 	Send func(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error)
 }
 
-// HighWatermarks sends one request to each leader, all at the same time. The result lacks the partitions without an answer.
-func (l Leaders) HighWatermarks(ctx context.Context, wanted map[model.TopicPartition]struct{}) map[model.TopicPartition]int64 {
+// Range is what admin.Lag needs to know of a partition.
+type Range struct{ Start, RecordsEnd int64 }
+
+// Ranges asks all leaders at the same time. The result lacks the partitions without an answer.
+func (l Leaders) Ranges(ctx context.Context, wanted map[model.TopicPartition]struct{}) map[model.TopicPartition]Range {
 	img, byLeader := l.Local.Image(), map[int32][]model.TopicPartition{}
 	for tp := range wanted {
 		if p := img.Partition(tp); p != nil && p.Leader != model.NoLeader {
 			byLeader[p.Leader] = append(byLeader[p.Leader], tp)
 		}
 	}
-	ends := l.listLocal(ctx, byLeader[l.NodeID])
-	delete(byLeader, l.NodeID)
-	answers := make(chan map[model.TopicPartition]int64)
+	answers := make(chan map[model.TopicPartition]Range)
 	for leader, partitions := range byLeader {
-		go func() { answers <- l.listRemote(ctx, leader, partitions) }()
+		go func() { answers <- l.rangesAt(ctx, leader, partitions) }()
 	}
+	ranges := map[model.TopicPartition]Range{}
 	for range byLeader {
-		maps.Copy(ends, <-answers)
+		maps.Copy(ranges, <-answers)
 	}
-	return ends
+	return ranges
+}
+
+func (l Leaders) rangesAt(ctx context.Context, leader int32, partitions []model.TopicPartition) map[model.TopicPartition]Range {
+	list := func(timestamp int64) map[model.TopicPartition]int64 {
+		if leader == l.NodeID {
+			return l.listLocal(ctx, partitions, timestamp)
+		}
+		return l.listRemote(ctx, leader, partitions, timestamp)
+	}
+	starts, ranges := list(admin.EarliestTimestamp), map[model.TopicPartition]Range{}
+	for tp, end := range list(admin.LatestTimestamp) {
+		if start, known := starts[tp]; known {
+			ranges[tp] = Range{start, end}
+		}
+	}
+	return ranges
 }
 
 // listLocal bypasses the network, because a single node often cannot reach its own advertised address.
-func (l Leaders) listLocal(ctx context.Context, partitions []model.TopicPartition) map[model.TopicPartition]int64 {
+func (l Leaders) listLocal(ctx context.Context, partitions []model.TopicPartition, timestamp int64) map[model.TopicPartition]int64 {
 	req := broker.ListOffsetsRequest{ReplicaID: model.NoLeader}
 	for _, tp := range partitions {
-		req.Partitions = append(req.Partitions, broker.ListOffsetsPartition{Topic: tp.Topic, Partition: tp.Partition, Timestamp: latestOffset, CurrentLeaderEpoch: model.NoEpoch})
+		req.Partitions = append(req.Partitions, broker.ListOffsetsPartition{
+			Topic: tp.Topic, Partition: tp.Partition, Timestamp: timestamp, CurrentLeaderEpoch: model.NoEpoch, RecordsEnd: true,
+		})
 	}
 	ends := map[model.TopicPartition]int64{}
 	for i, found := range l.Local.ListOffsets(ctx, req) {
@@ -67,15 +86,9 @@ func (l Leaders) listLocal(ctx context.Context, partitions []model.TopicPartitio
 	return ends
 }
 
-func (l Leaders) listRemote(ctx context.Context, leader int32, partitions []model.TopicPartition) map[model.TopicPartition]int64 {
-	byTopic := map[string][]kmsg.ListOffsetsRequestTopicPartition{}
-	for _, tp := range partitions {
-		byTopic[tp.Topic] = append(byTopic[tp.Topic], kmsg.ListOffsetsRequestTopicPartition{Partition: tp.Partition, Timestamp: latestOffset, CurrentLeaderEpoch: model.NoEpoch})
-	}
-	req := &kmsg.ListOffsetsRequest{Version: listOffsetsVersion, ReplicaID: model.NoLeader}
-	for topic, ps := range byTopic {
-		req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: topic, Partitions: ps})
-	}
+func (l Leaders) listRemote(ctx context.Context, leader int32, partitions []model.TopicPartition, timestamp int64) map[model.TopicPartition]int64 {
+	req := admin.LagOffsetsRequest(partitions, timestamp)
+	req.Version = listOffsetsVersion
 	answer, err := l.Send(ctx, leader, req)
 	resp, ok := answer.(*kmsg.ListOffsetsResponse)
 	if err != nil || !ok {

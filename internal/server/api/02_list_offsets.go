@@ -12,6 +12,7 @@ import (
 	"github.com/kbroker/kbroker/internal/broker"
 	"github.com/kbroker/kbroker/internal/coordinator/readers/clients"
 	"github.com/kbroker/kbroker/protocol"
+	"github.com/kbroker/kbroker/protocol/private"
 )
 
 // ListOffsets (key 2) finds offsets by time, and the ends of a log.
@@ -85,6 +86,7 @@ func (s *Service) listOffsets(ctx context.Context, r *Request, q *kmsg.ListOffse
 				slots = append(slots, rp)
 				ask.Partitions = append(ask.Partitions, broker.ListOffsetsPartition{
 					Topic: qt.Topic, Partition: qp.Partition, Timestamp: qp.Timestamp, CurrentLeaderEpoch: qp.CurrentLeaderEpoch,
+					RecordsEnd: private.AsksForRecordsEnd(qp),
 				})
 				if ask.BySegment {
 					ask.Partitions[len(slots)-1].MaxOffsets = qp.MaxNumOffsets

@@ -218,7 +218,7 @@ func TestDeletionAndLogDirCommands(t *testing.T) {
 
 		c.ExpectCommand(0, "group reset g --topic t --to-earliest --execute")
 		c.ExpectCommand(0, "group delete-offsets g --topic t:0", "deleted the offsets of t-0")
-		c.ExpectCommand(0, "group describe g", "lag 15")
+		c.ExpectCommand(0, "group describe g", "lag 35")
 		c.ExpectCommand(1, "group delete-offsets other --topic t", "group other does not exist")
 		require.NotContains(t, c.ExpectCommand(0, "compaction describe", "not shown: 3 partitions"), "__consumer_offsets")
 	}, "log.dirs=/data,/more")

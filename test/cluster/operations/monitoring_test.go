@@ -68,7 +68,14 @@ func TestBrokerRequestsUseTheSecurityOfTheInterBrokerListener(t *testing.T) {
 		defer cl.Close()
 		require.NoError(t, cl.EndTransaction(t.Context(), kgo.TryCommit))
 		time.Sleep(time.Second)
-		require.Equal(t, 27+3, c.ScrapeAll()["consumer_lag g t"], "each partition has its marker")
+		require.Equal(t, 27, c.ScrapeAll()["consumer_lag g t"])
+		c.Admin(func(ctx context.Context, a *kadm.Client) {
+			stable, err := a.ListCommittedOffsets(ctx, "t")
+			require.NoError(t, err)
+			for p := range int32(3) {
+				require.EqualValues(t, 10+1, stable["t"][p].Offset, "each partition has its marker")
+			}
+		})
 	})
 }
 

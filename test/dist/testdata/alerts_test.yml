@@ -304,6 +304,80 @@ tests:
         eval_time: 75m
         exp_samples: [{labels: '{job="bad"}', value: 1}]
 
+  - name: KbrokerConsumerStalled
+    interval: 1m
+    input_series:
+      # It has read everything and has stopped. Later 500,000 records arrive at once.
+      - {series: 'kbroker_consumer_lag{job="bad",group="stopped",topic="t"}', values: 0x30 500000x60}
+      - {series: 'kbroker_consumer_partition_lag{job="bad",group="stopped",topic="t",partition="0"}', values: 0x30 500000x60}
+      - {series: 'kbroker_consumer_committed_offset{job="bad",group="stopped",topic="t",partition="0"}', values: 7x90}
+      - {series: 'kbroker_consumer_subscribed{job="bad",group="stopped",topic="t"}', values: 1x2 0x90}
+      # Its members hang with a few records left.
+      - {series: 'kbroker_consumer_lag{job="bad",group="hung",topic="t"}', values: 5x90}
+      - {series: 'kbroker_consumer_partition_lag{job="bad",group="hung",topic="t",partition="0"}', values: 5x90}
+      - {series: 'kbroker_consumer_committed_offset{job="bad",group="hung",topic="t",partition="0"}', values: 7x90}
+      - {series: 'kbroker_consumer_subscribed{job="bad",group="hung",topic="t"}', values: 1x90}
+      # It has worked for half an hour without catching up, and has crashed.
+      - {series: 'kbroker_consumer_lag{job="bad",group="crashed",topic="t"}', values: 50x90}
+      - {series: 'kbroker_consumer_partition_lag{job="bad",group="crashed",topic="t",partition="0"}', values: 50x90}
+      - {series: 'kbroker_consumer_committed_offset{job="bad",group="crashed",topic="t",partition="0"}', values: 0+100x30 3000x60}
+      - {series: 'kbroker_consumer_subscribed{job="bad",group="crashed",topic="t"}', values: 1x30 0x60}
+      # The records arrive in a partition in which it has no commit.
+      - {series: 'kbroker_consumer_lag{job="bad",group="elsewhere",topic="t"}', values: 0x30 50000x60}
+      - {series: 'kbroker_consumer_partition_lag{job="bad",group="elsewhere",topic="t",partition="0"}', values: 0x90}
+      - {series: 'kbroker_consumer_committed_offset{job="bad",group="elsewhere",topic="t",partition="0"}', values: 7x90}
+      - {series: 'kbroker_consumer_subscribed{job="bad",group="elsewhere",topic="t"}', values: 0x90}
+      - {series: 'kbroker_consumer_partition_lag{job="bad",group="elsewhere",topic="t",partition="1"}', values: 0x30 50000x60}
+      # None of these has stalled. The last one has begun at the end of a partition that gets no new records.
+      - {series: 'kbroker_consumer_lag{job="good",group="idle",topic="t"}', values: 0x90}
+      - {series: 'kbroker_consumer_partition_lag{job="good",group="idle",topic="t",partition="0"}', values: 0x90}
+      - {series: 'kbroker_consumer_committed_offset{job="good",group="idle",topic="t",partition="0"}', values: 7x90}
+      - {series: 'kbroker_consumer_subscribed{job="good",group="idle",topic="t"}', values: 1x90}
+      - {series: 'kbroker_consumer_lag{job="good",group="busy",topic="t"}', values: 900x90}
+      - {series: 'kbroker_consumer_partition_lag{job="good",group="busy",topic="t",partition="0"}', values: 900x90}
+      - {series: 'kbroker_consumer_committed_offset{job="good",group="busy",topic="t",partition="0"}', values: 0+100x90}
+      - {series: 'kbroker_consumer_subscribed{job="good",group="busy",topic="t"}', values: 1x90}
+      - {series: 'kbroker_consumer_lag{job="good",group="browsed",topic="t"}', values: 500000+100x90}
+      - {series: 'kbroker_consumer_partition_lag{job="good",group="browsed",topic="t",partition="0"}', values: 500000+100x90}
+      - {series: 'kbroker_consumer_committed_offset{job="good",group="browsed",topic="t",partition="0"}', values: 5x90}
+      - {series: 'kbroker_consumer_subscribed{job="good",group="browsed",topic="t"}', values: 1 0x90}
+      - {series: 'kbroker_consumer_lag{job="good",group="peeked",topic="t"}', values: 0x5 1+1x85}
+      - {series: 'kbroker_consumer_partition_lag{job="good",group="peeked",topic="t",partition="0"}', values: 0x5 1+1x85}
+      - {series: 'kbroker_consumer_committed_offset{job="good",group="peeked",topic="t",partition="0"}', values: 5x90}
+      - {series: 'kbroker_consumer_subscribed{job="good",group="peeked",topic="t"}', values: 1 0x90}
+      - {series: 'kbroker_consumer_lag{job="good",group="restarted",topic="t"}', values: 0x30 20000x8 0x52}
+      - {series: 'kbroker_consumer_partition_lag{job="good",group="restarted",topic="t",partition="0"}', values: 0x30 20000x8 0x52}
+      - {series: 'kbroker_consumer_committed_offset{job="good",group="restarted",topic="t",partition="0"}', values: 7x39 20007x51}
+      - {series: 'kbroker_consumer_subscribed{job="good",group="restarted",topic="t"}', values: 1x30 0x8 1x52}
+      - {series: 'kbroker_consumer_lag{job="good",group="latest",topic="t"}', values: 800x90}
+      - {series: 'kbroker_consumer_partition_lag{job="good",group="latest",topic="t",partition="0"}', values: 0x90}
+      - {series: 'kbroker_consumer_committed_offset{job="good",group="latest",topic="t",partition="0"}', values: 7x90}
+      - {series: 'kbroker_consumer_subscribed{job="good",group="latest",topic="t"}', values: 1x90}
+      - {series: 'kbroker_consumer_partition_lag{job="good",group="latest",topic="t",partition="1"}', values: 800x90}
+    promql_expr_test:
+      - expr: count by (job, group) (ALERTS{alertname="KbrokerConsumerStalled", alertstate="firing"})
+        eval_time: 75m
+        exp_samples:
+          - {labels: '{job="bad",group="stopped"}', value: 1}
+          - {labels: '{job="bad",group="hung"}', value: 1}
+          - {labels: '{job="bad",group="crashed"}', value: 1}
+          - {labels: '{job="bad",group="elsewhere"}', value: 1}
+      - expr: count_over_time(ALERTS{alertname="KbrokerConsumerStalled", alertstate="firing", job="good"}[90m])
+        eval_time: 90m
+        exp_samples: []
+
+  - name: KbrokerConsumerStalled lasts for more than a day
+    interval: 1m
+    input_series:
+      - {series: 'kbroker_consumer_lag{job="bad",group="stopped",topic="t"}', values: 0x30 500000x1600}
+      - {series: 'kbroker_consumer_partition_lag{job="bad",group="stopped",topic="t",partition="0"}', values: 0x30 500000x1600}
+      - {series: 'kbroker_consumer_committed_offset{job="bad",group="stopped",topic="t",partition="0"}', values: 7x1630}
+      - {series: 'kbroker_consumer_subscribed{job="bad",group="stopped",topic="t"}', values: 1x2 0x1630}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="KbrokerConsumerStalled", alertstate="firing"})
+        eval_time: 25h
+        exp_samples: [{labels: '{job="bad"}', value: 1}]
+
   - name: KbrokerServerErrors
     interval: 1m
     input_series:

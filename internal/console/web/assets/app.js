@@ -4,10 +4,10 @@
 // view must cope with data that has not arrived. An optional isLive(source, params) exempts sources from polling,
 // and optional intervals give some of them a longer pause.
 import { mayRead, mayWrite, post, request, session, url } from './api.js';
-import { readOnlyButton, toast } from './dialog.js';
+import { keptDialogs, readOnlyButton, toast } from './dialog.js';
 import { h, render } from './dom.js';
 import { Feed } from './feed.js';
-import { localTime, muted, sentence } from './format.js';
+import { localTime, muted, sentence, shown } from './format.js';
 import { groupsButton } from './membership.js';
 import * as acls from './pages/acls.js';
 import * as audit from './pages/audit.js';
@@ -32,6 +32,7 @@ import * as topics from './pages/topics.js';
 import * as transactions from './pages/transactions.js';
 import * as users from './pages/users.js';
 import { filterNote } from './permissions.js';
+import { watchNode } from './pulse.js';
 import { current, href, refresh } from './route.js';
 import { continueSignOn, forgetSignOn } from './signon.js';
 import { button, heading, notice, tabs } from './widgets.js';
@@ -44,11 +45,15 @@ const menu = ['Overview', 'Brokers', 'Topics', 'Groups', 'Clients', 'Schemas', '
 const notFound = { sources: () => ({}), view: () => heading('No such page', 'Choose one from the menu.') };
 const themes = ['auto', 'light', 'dark'];
 const retryMs = 2000;
+const startTimeoutMs = 8000;
 
 const main = document.querySelector('main');
 const feeds = new Map();
 let paused = false;
 let shownSubject;
+/** The error while the node does not answer. */
+let silence;
+let stopWatching;
 
 const currentPage = () => pages.get(current().page) ?? notFound;
 
@@ -76,21 +81,35 @@ function navigate() {
   draw();
 }
 
+/** Drops the data of the ended session, and asks for a login. */
+const onSessionEnd = () => location.reload();
+
 function onAnswer(feed) {
-  if (feed.error?.status === 401) location.reload(); // drops the data of the ended session and asks for a login
+  if (feed.error?.status === 401) onSessionEnd();
   else navigate();
+}
+
+function watch() {
+  stopWatching = watchNode((error) => {
+    silence = error;
+    draw();
+  }, onSessionEnd);
 }
 
 function draw() {
   const all = [...feeds.values()];
   const data = Object.fromEntries([...feeds].map(([name, feed]) => [name, feed.answer]));
-  const errors = new Set(all.filter((f) => f.error).map((f) => sentence(f.error.message)));
+  const errors = new Set([silence, ...all.map((f) => f.error)].filter(Boolean).map((error) => sentence(error.message)));
+  if (!errors.size && all.some((f) => f.late)) errors.add('The cluster is slow to answer.');
   const warnings = new Set(all.flatMap((f) => f.answer?.warnings ?? []));
-  const stale = all.find((f) => f.error && f.answer);
+  const stale = all.find((f) => f.answer && (f.error || f.late || silence));
   const user = session.signOn && session.user ? ` · ${session.user}` : ''; // nobody has typed the name that ACLs need
   const denied = all.some((f) => f.error?.status === 403);
   const changes = session.restricted ? 'changes as your ACLs allow' : 'changes allowed';
-  main.setAttribute('aria-busy', all.some((f) => !f.answer && !f.error));
+  shown.incomplete = all.some((f) => f.answer?.incomplete);
+  main.setAttribute('aria-busy', !silence && all.some((f) => !f.answer && !f.error));
+  main.classList.toggle('silent', Boolean(silence));
+  render(document.getElementById('kept'), keptDialogs());
   render(main,
     h('div', { role: 'alert' }, [...errors].map((e) => notice('bad', e, stale && ` This is the state of ${localTime(stale.answer.at).slice(0, -4)}.`,
       denied && [' ', button('Try again', refresh, { class: 'link' })]))),
@@ -99,7 +118,7 @@ function draw() {
     h('div.page', currentPage().view(data, current().params)),
     h('footer.row', muted(`kbroker ${session.version} · node ${session.node}${user} · ${mayWrite() ? changes : 'read-only'} · JSON:`),
       [...feeds].map(([name, feed]) => h('a', { href: feed.address }, name))));
-  render(document.getElementById('frame'), frame(stale));
+  render(document.getElementById('frame'), frame(stale || silence));
   document.title = `${main.querySelector('h1').textContent} · kbroker`;
 }
 
@@ -129,6 +148,7 @@ function frame(stale) {
 
 async function logOut() {
   feeds.forEach((feed) => feed.stop()); // their refusal would reload the page before it has left for the provider
+  stopWatching();
   forgetSignOn();
   try {
     const { next } = await post('logout');
@@ -138,6 +158,7 @@ async function logOut() {
   } catch (error) {
     toast(sentence(error.message));
     feeds.forEach((feed) => feed.load());
+    watch();
   }
 }
 
@@ -161,7 +182,7 @@ function focusSearch(event) {
 
 async function start() {
   try {
-    Object.assign(session, await request(url('session')));
+    Object.assign(session, await request(url('session'), { timeoutMs: startTimeoutMs }));
   } catch (error) {
     main.replaceChildren(unavailablePage(error));
     if (error.status !== 403) setTimeout(start, retryMs);
@@ -182,6 +203,7 @@ async function start() {
   addEventListener('refresh', () => feeds.forEach((feed) => feed.load()));
   addEventListener('redraw', draw);
   addEventListener('keydown', focusSearch);
+  watch();
   navigate();
 }
 

@@ -2,7 +2,7 @@
 import { post, session } from './api.js';
 import { h, render, visible } from './dom.js';
 import { sentence } from './format.js';
-import { href, refresh } from './route.js';
+import { href, redraw, refresh } from './route.js';
 import { button, input, notice, withValues } from './widgets.js';
 
 const toastMs = 6000;
@@ -13,11 +13,40 @@ export function toast(message) {
   setTimeout(() => element.remove(), toastMs);
 }
 
-export function openDialog(title, ...content) {
-  const dialog = h('dialog', { 'aria-label': title, onclose: () => dialog.remove() },
-    h('div.heading', h('h2', title), button('Close', () => dialog.close())), content);
+/** The tone and the text for each dialog that has work under way, or an outcome that must not get lost. */
+const kept = new Map();
+
+/** Lists a dialog above the page while it is closed, until the user dismisses it. */
+export function keep(dialog, tone, text) {
+  kept.set(dialog, { tone, text });
+  redraw();
+}
+
+export function dismiss(dialog) {
+  if (kept.delete(dialog)) redraw();
+}
+
+/** Reports whether the user can still get at a dialog. */
+export const isReachable = (dialog) => dialog.open || kept.has(dialog);
+
+export const keptDialogs = () => [...kept].filter(([dialog]) => !dialog.open).map(([dialog, { tone, text }]) => notice(tone,
+  h('strong', dialog.getAttribute('aria-label')), `: ${text} `,
+  button('Show', () => show(dialog), { class: 'link' }), ' · ', button('Dismiss', () => dismiss(dialog), { class: 'link' })));
+
+function show(dialog) {
   document.body.append(dialog);
   dialog.showModal();
+  if (kept.has(dialog)) redraw();
+}
+
+export function openDialog(title, ...content) {
+  const onclose = () => {
+    dialog.remove();
+    if (kept.has(dialog)) redraw();
+  };
+  const dialog = h('dialog', { 'aria-label': title, onclose },
+    h('div.heading', h('h2', title), button('Close', () => dialog.close())), content);
+  show(dialog);
   dialog.querySelector('input, select, textarea')?.focus();
   return dialog;
 }
@@ -26,13 +55,16 @@ export function openDialog(title, ...content) {
 export function form(fields, action, submit, style = 'primary') {
   const [problem, send] = [h('div', { role: 'alert' }), h(`button.${style}`, action)];
   const onsubmit = withValues(async (values) => {
+    const dialog = send.closest('dialog');
     send.disabled = true;
+    dismiss(dialog);
     render(problem);
     try {
       await submit(values);
     } catch (error) {
       render(problem, notice('bad', sentence(error.message)));
       send.scrollIntoView({ block: 'nearest' });
+      if (dialog && !dialog.open) keep(dialog, 'bad', sentence(error.message));
     }
     send.disabled = false;
   });

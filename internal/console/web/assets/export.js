@@ -6,8 +6,16 @@ const fields = (name, data) => (data?.base64 ? { [name]: null, [`${name}Base64`]
 
 export const headerName = (header) => new TextDecoder().decode(toBytes(header.key));
 
-/** @type {(records: object[]) => object[]} */
-export const inWrittenOrder = (records) => records.toSorted((a, b) => a.partition - b.partition || Number(BigInt(a.offset) - BigInt(b.offset)));
+/**
+ * Merges the partitions by timestamp. Within a partition the offsets decide, whatever the timestamps say.
+ * @type {(records: object[]) => object[]}
+ */
+export function inWrittenOrder(records) {
+  const byOffset = records.toSorted((a, b) => a.partition - b.partition || Number(BigInt(a.offset) - BigInt(b.offset)));
+  const queues = [...Map.groupBy(byOffset, (r) => r.partition).values()];
+  const earliest = () => queues.filter((q) => q.length > 0).reduce((a, b) => (Number(b[0].timestamp) < Number(a[0].timestamp) ? b : a));
+  return records.map(() => earliest().shift());
+}
 
 /** The record must be whole, not a preview. */
 export function jsonLine(topic, record) {

@@ -1,5 +1,5 @@
 // Keeps answers of the API fresh. Each has a loop of its own, so a slow or forbidden one does not delay the others.
-import { request, url } from './api.js';
+import { request } from './api.js';
 import { addRates } from './rates.js';
 import { current } from './route.js';
 import { continueSearch } from './search.js';
@@ -8,10 +8,14 @@ const defaultIntervalMs = 2000;
 // A slow answer is requested less often: the pause is at least this multiple of its duration.
 const backoffFactor = 4;
 const maxIntervalMs = 20_000;
+// A request that waits for a silent broker takes much longer than this. Meanwhile the last answer must not pass for the present state.
+const lateMs = 5000;
 
 export class Feed {
   answer;
   error;
+  /** It is set while an answer is overdue. */
+  late;
   #timer;
   #abort;
 
@@ -26,8 +30,15 @@ export class Feed {
     this.#abort = new AbortController();
     const { signal } = this.#abort;
     const began = performance.now();
+    const overdue = setTimeout(() => {
+      this.late = true;
+      this.onChange(this);
+    }, lateMs);
     try {
-      this.#accept(await request(this.address, { signal }));
+      this.#accept(await request(this.address, { signal }).finally(() => {
+        clearTimeout(overdue);
+        if (!signal.aborted) this.late = false;
+      }));
       if (!current().params.follow) await continueSearch(this.address, this.answer, signal, () => this.onChange(this));
       if (signal.aborted) return;
     } catch (error) {
@@ -52,18 +63,9 @@ export class Feed {
     this.answer = answer;
   }
 
-  /** Replaces a forbidden request, because each attempt would be another denial in the audit log. The page must still notice a logout. */
-  async #checkSession() {
-    const { signal } = this.#abort;
-    const hasEnded = await request(url('session'), { signal }).then(({ access }) => !access, () => false);
-    if (signal.aborted) return;
-    if (hasEnded) this.load();
-    else this.#schedule(defaultIntervalMs);
-  }
-
   #schedule(delay) {
-    const poll = () => (this.error?.status === 403 ? this.#checkSession() : this.load());
+    if (this.error?.status === 403) return; // Each attempt would be another denial in the audit log.
     const mayRecover = this.error && this.error.status !== 400; // a new topic takes a moment to reach all brokers
-    this.#timer = setTimeout(() => (this.isDue(mayRecover) ? poll() : this.#schedule(defaultIntervalMs)), delay);
+    this.#timer = setTimeout(() => (this.isDue(mayRecover) ? this.load() : this.#schedule(defaultIntervalMs)), delay);
   }
 }

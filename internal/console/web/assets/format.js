@@ -10,11 +10,43 @@ export const muted = (...content) => h('span.muted', content);
 const ifKnown = (format) => (n) => (known(n) ? format(n) : muted('unknown'));
 
 export const count = ifKnown((n) => whole.format(n));
+
+/** incomplete is set while the page shows an answer for which a part of the cluster could not be asked. Its lists may then lack entries. */
+export const shown = { incomplete: false };
+
+/** Shows what is known of a number. A lower bound of zero says nothing. */
+export const atLeast = (n, format = count) => (n > 0 ? h('span', { title: 'A part of this is unknown' }, '≥ ', format(n)) : muted('unknown'));
+
+/** Shows a field of a row. For a sum with unknown parts, the API has the rest under atLeast. */
+export const figure = (row, field, value = row[field]) => (known(value) ? count(value) : atLeast(row.atLeast?.[field]));
+
+/** Returns the number by which a figure is sorted. */
+export const leastOf = (row, field, value = row[field]) => row.atLeast?.[field] ?? value;
+
+/** Shows a number that the page has counted or added up from a list. */
+export const tally = (n, format = count) => (shown.incomplete ? atLeast(n, format) : format(n));
+
 /** Offsets and ids have no separators, so that they can be copied. */
 export const exact = ifKnown(String);
 export const plural = (n, noun, nouns = `${noun}s`) => `${whole.format(n)} ${n === 1 ? noun : nouns}`;
 /** Makes a sentence of a message. It leaves the case of a leading configuration key alone. */
 export const sentence = (text) => text.replaceAll('\n', '; ').replace(/^[a-z](?=[a-z]*:? )/, (c) => c.toUpperCase()).replace(/\.?$/, '.');
+
+// A command is in backticks, or else it goes on for as long as its words are known, or look like arguments.
+const subcommands = 'list|describe|start|wait|cancel|run|drain|demote|undemote|cordon|uncordon|remove|add|elect|abort|hanging|check|upgrade|set|alter|reset|acknowledge';
+const argument = String.raw`(?:--unclean(?: [\w.-]+)+|--[\w=-]+|[\w:.-]*[\dA-Z=][\w:=,.-]*(?<![.,:]))`;
+const commandNames = 'acl|broker|client|compaction|config|feature|group|health|key|leader|logdir|mirror|quorum|reassign|scrub|tier|topic|transaction';
+const command = new RegExp(`\`([^\`]+)\`|(kbroker (?:${commandNames})\\b(?: (?:${subcommands})\\b)?(?: ${argument})*)`);
+
+/** Is sentence with its commands in code style. Each command after the first begins a new line with its clause. */
+export function withCommands(text) {
+  let commands = 0;
+  return sentence(text).replace(/^Kbroker/, 'kbroker').split(/(?<=; )/).map((clause) => [
+    clause.includes('kbroker ') && commands++ > 0 && h('br'),
+    clause.split(command).map((part, i) => (part && i % 3 > 0 ? h('code', part) : part)),
+  ]);
+}
+
 export function rate(n) {
   if (!known(n)) return muted('–');
   return n > 0 && n < 0.1 ? '<0.1' : short.format(n);
@@ -40,7 +72,7 @@ export function sizeOf(topics) {
   const total = sum(topics, 'bytes');
   const measured = topics?.filter((t) => known(t.knownBytes));
   if (known(total) || !measured?.length) return bytes(total);
-  return h('span', { title: 'The size of some partitions is unknown' }, '≥ ', bytes(sum(measured, 'knownBytes')));
+  return atLeast(sum(measured, 'knownBytes'), bytes);
 }
 
 /**

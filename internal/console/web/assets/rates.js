@@ -20,7 +20,8 @@ export function addRates(answer, previous) {
     row.rate = perSecond(row.written ?? row.endOffset, old.written ?? old.endOffset);
     row.growth = perSecond(row.bytes, old.bytes);
     for (const field of ['rate', 'growth']) {
-      if (known(row[field]) && !row.internal) point[field] = (point[field] ?? 0) + row[field];
+      if (row.internal || !before.has(row.id ?? row.partition)) continue;
+      point[field] = known(row[field]) && point[field] !== null ? (point[field] ?? 0) + row[field] : null; // A part is no total.
     }
   }
   answer.history = [...previous.history, point].slice(-maxPoints);

@@ -1,6 +1,6 @@
 // Tables filter and sort all their rows but build elements for one page only.
 import { h } from './dom.js';
-import { count } from './format.js';
+import { count, shown as onPage } from './format.js';
 import { current, update } from './route.js';
 import { button } from './widgets.js';
 
@@ -19,9 +19,14 @@ export const wide = (column) => ({ ...column, wide: true });
 /** Defines the last column, with the buttons of a row. */
 export const actions = (buttons) => ({ ...text('', () => null, (_, row) => h('div.row', buttons(row))), actions: true });
 
+/** Marks the text for an empty list that is complete even if the rest of the page is not. */
+export const certain = (text) => ({ certain: text });
+
+const emptyText = (empty) => empty?.certain ?? (onPage.incomplete ? 'Unknown, because some data is missing.' : empty);
+
 /** Shows rows in the given order. Missing rows have not been loaded. */
 export function plainTable(columns, rows, empty, header = (c) => h('th', { class: classOf(c) }, c.label)) {
-  if (!rows?.length) return h('p.card.empty', rows ? empty : 'No data');
+  if (!rows?.length) return h('p.card.empty', rows ? emptyText(empty) : 'Unknown');
   const cell = (c, row) => h('td', { class: classOf(c), 'data-label': c.label }, [c.show(c.value(row), row)]);
   return h('div.card.scroll', h('table',
     h('thead', h('tr', columns.map(header))),

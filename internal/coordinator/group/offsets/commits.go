@@ -4,6 +4,10 @@ package offsets
 type TopicCommits struct {
 	Group, Topic string
 	Partitions   []PartitionCommit
+	// TopicPartitions is the number of the topic's partitions, including those without a commit.
+	TopicPartitions int
+	// Subscribed is set by the coordinator if members of the group read the topic.
+	Subscribed bool
 }
 
 // PartitionCommit is the offset of one partition.
@@ -29,7 +33,7 @@ func (s *Store) AllCommits() (out []TopicCommits) {
 				}
 			}
 			if len(commits) > 0 {
-				out = append(out, TopicCommits{group, name, commits})
+				out = append(out, TopicCommits{Group: group, Topic: name, Partitions: commits, TopicPartitions: len(topic.Partitions)})
 			}
 		}
 	}

@@ -92,6 +92,7 @@ function openSetting(broker, setting, editable) {
     synonyms.some((s) => isDynamic(s) && s.name === key) && checkbox('Remove the dynamic value instead', { name: 'remove' }),
   ], 'Save', async (values) => {
     if (sensitive && !values.value && !values.remove) throw new Error('enter the new value');
+    if (values.remove) checkIsSet(setting, values.scope, broker);
     const change = { key, value: values.remove ? null : values.value };
     const { risks } = await post('broker/risks', values.scope, change);
     return confirmRisks(key, risks, async () => {
@@ -100,6 +101,14 @@ function openSetting(broker, setting, editable) {
       return `Saved ${key}.${overridden ? ` Broker ${broker} keeps its own value.` : ''}`;
     });
   });
+}
+
+/** The removal of a value that is not there would succeed, and leave the one that the user means. */
+function checkIsSet({ name, synonyms }, scope, broker) {
+  const [source, here, there] = scope === 'default'
+    ? ['DYNAMIC_DEFAULT_BROKER_CONFIG', 'all brokers', `broker ${broker}`] : ['DYNAMIC_BROKER_CONFIG', `broker ${broker}`, 'all brokers'];
+  if (synonyms.some((s) => s.name === name && s.source === source)) return;
+  throw new Error(`the value is set for ${there}, and not for ${here}: choose that under “Applies to”`);
 }
 
 const levels = ['TRACE', 'DEBUG', 'INFO', 'WARN', 'ERROR', 'FATAL'];

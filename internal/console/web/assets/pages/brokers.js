@@ -6,7 +6,7 @@ import { badge, brokerLink, heading, meter, partitionLink, section } from '../wi
 export const sources = () => ({ brokers: url('brokers') });
 
 export const stateBadges = (b) => [
-  badge(b.state === 'up' ? 'good' : 'bad', b.state),
+  badge(b.state === 'up' ? 'good' : 'bad', b.state === 'fenced' ? 'down' : b.state),
   b.cordoned && [' ', badge('warn', 'cordoned')],
   b.demoted && [' ', badge('warn', 'demoted')],
 ];

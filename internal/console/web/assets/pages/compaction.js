@@ -1,7 +1,7 @@
 import { url } from '../api.js';
 import { openDialog } from '../dialog.js';
 import { h } from '../dom.js';
-import { ago, bytes, count, exact, known, muted, plural, sentence, sum } from '../format.js';
+import { ago, bytes, count, exact, known, muted, plural, sentence, sum, tally } from '../format.js';
 import { noneOf } from '../permissions.js';
 import { number, plainTable, table, text, wide } from '../table.js';
 import { badge, button, heading, link, meter, notice, section, tile, tiles, toggle } from '../widgets.js';
@@ -12,7 +12,8 @@ export const sources = () => ({ compaction: url('compaction') });
 
 const nameOf = (p) => `${p.topic}-${p.partition}`;
 const heldSince = (p) => [p.heldSince, p.heldForGroupsSince].filter(Boolean).sort()[0];
-const isHeld = (p) => Boolean(heldSince(p));
+const waitsForReplicas = (p) => Boolean(p.heldSince) || p.waits?.length > 0;
+const isHeld = (p) => Boolean(heldSince(p)) || waitsForReplicas(p);
 const waitsFor = (p) => [...p.waitsFor.map((id) => `broker ${id}`), p.heldForGroupsSince && (p.obstacle ? 'an answer' : 'groups')].filter(Boolean).join(', ');
 // A partition has no counts before its first pass.
 const total = (partitions, field) => sum(partitions?.filter((p) => known(p[field])), field);
@@ -20,18 +21,19 @@ const afterPass = (format) => (n) => (known(n) ? format(n) : muted('–'));
 
 export function view({ compaction }, params) {
   const all = compaction?.partitions;
-  const held = all?.filter((p) => p.heldSince);
+  const held = all?.filter(waitsForReplicas);
   return [
     heading('Compaction', 'A tombstone or transaction marker is removed only after every replica has compacted past it.'),
     tiles(
-      tile('Held back', count(all?.filter(isHeld).length), all && `of ${plural(all.length, 'partition')}`),
-      tile('Tombstones', count(total(all, 'tombstones')), 'in compacted data'),
-      tile('Markers', count(total(all, 'markers')), 'in compacted data'),
-      tile('Their size', bytes(total(all, 'heldBytes')), 'before replication')),
+      tile('Held back', tally(all?.filter(isHeld).length), all?.length > 0 && ['of ', tally(all.length, (n) => plural(n, 'partition'))]),
+      tile('Tombstones', tally(total(all, 'tombstones')), 'in compacted data'),
+      tile('Markers', tally(total(all, 'markers')), 'in compacted data'),
+      tile('Their size', tally(total(all, 'heldBytes'), bytes), 'before replication')),
     section('Replicas that hold removal back',
+      h('div', compaction && notice('plain', compaction.delays.map((delay) => h('div', delay)))),
       h('div', held?.length > 0 && notice('warn', 'Waiting keeps deleted keys from coming back, and costs at most the space below. ',
         'It ends when the broker has caught up and compacted, or when its replicas move away with ', h('code', 'kbroker broker drain'), '.')),
-      table('brokers', blockerColumns(compaction?.at), held && blockers(held), { sort: 'Since', empty: 'No replica delays a removal.' })),
+      held?.length !== 0 && table('brokers', blockerColumns(compaction?.at), held && blockers(held), { sort: 'Since' })),
     unreadSection(compaction?.unreadTombstones, compaction?.at),
     section('Compacted partitions',
       partitionTable(compaction, (p) => params.internal || isHeld(p) || p.error || !p.topic.startsWith('__'), toggle('Internal topics', 'internal'))),
@@ -47,7 +49,8 @@ export function compactionTab(answer, topic) {
 
 /** Groups held partitions by the brokers that they wait for. */
 function blockers(held) {
-  return [...new Set(held.flatMap((p) => p.waitsFor))].map((id) => ({ id, held: held.filter((p) => p.waitsFor.includes(id)) }));
+  const brokersOf = (p) => p.waits?.map((w) => w.broker) ?? p.waitsFor;
+  return [...new Set(held.flatMap(brokersOf))].map((id) => ({ id, held: held.filter((p) => brokersOf(p).includes(id)) }));
 }
 
 const blockerColumns = (now) => [
@@ -88,5 +91,6 @@ function showPartition(p, now) {
     h('p', `The replicas allow the removal of tombstones below offset ${p.tombstonesBelow}, and of markers below ${p.markersBelow}.`),
     known(p.safeFrom) && h('p', `A reader that resumes at offset ${p.safeFrom} or later misses no tombstone.`),
     h('p', `The leader can compact up to offset ${p.cleanableUpTo} (${p.reason}).`),
+    p.stays && h('p', `The oldest tombstone stays ${p.stays}.`),
     h('p', 'Next pass: ', p.nextPass && [ago(p.nextPass, now), ', '], p.nextReason, '.')));
 }

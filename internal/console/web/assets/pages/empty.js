@@ -2,9 +2,10 @@
 import { post, request, url } from '../api.js';
 import { ask } from '../dialog.js';
 import { h } from '../dom.js';
-import { count, exact, plural } from '../format.js';
+import { exact, figure, plural } from '../format.js';
 import { number, plainTable, text } from '../table.js';
 import { input, notice, select } from '../widgets.js';
+import { readersOf } from './groups.js';
 
 /** @typedef {{partition: number, from: number | string, to: number | string}} Range */
 
@@ -44,10 +45,10 @@ export function emptyTopic({ topic, partitions }, policy, shownPartition) {
 /** @type {(topic: string) => Promise<HTMLElement | false>} */
 async function readersWarning(topic) {
   const { groups = [], warnings } = await request(url('groups')).catch((error) => ({ warnings: [error] }));
-  const behind = groups.filter((g) => Object.hasOwn(g.lagByTopic, topic) && g.lagByTopic[topic] !== 0);
+  const behind = readersOf(topic, groups).filter((g) => g.lag !== 0);
   if (!behind.length) return warnings.length > 0 && notice('warn', 'It is not known whether all groups have read these records.');
   return notice('warn', `${plural(behind.length, 'group has', 'groups have')} not read all of this topic:`,
-    h('ul', behind.slice(0, maxListedGroups).map((g) => h('li', g.group, ', lag ', count(g.lagByTopic[topic])))));
+    h('ul', behind.slice(0, maxListedGroups).map((g) => h('li', g.group, ', lag ', figure(g, 'lag')))));
 }
 
 /** @type {(topic: string, partition: string, topicId: string, ranges: Range[], warnings: Array) => void} */

@@ -1,14 +1,14 @@
 // The dialog that finds keys, previews their erasure and follows it. The node does the work, and the dialog asks for its status.
 import { post, request, session, url } from '../api.js';
 import { toBase64 } from '../data.js';
-import { form, openDialog } from '../dialog.js';
+import { form, isReachable, keep, openDialog } from '../dialog.js';
 import { h, render } from '../dom.js';
 import { count, muted, plural, sentence } from '../format.js';
 import { isDecoded, keyDecoders, keyFormats } from '../keyview.js';
 import { refresh } from '../route.js';
 import { checkbox, input, meter, notice, select } from '../widgets.js';
-import { compactionProgress, pause } from './compact.js';
-import { findingsView, receiptView } from './findings.js';
+import { compactionProgress, pause, underWay } from './compact.js';
+import { findingsView, keepReceipt, receiptView } from './findings.js';
 
 const pauseMs = 400;
 const selectors = [['key', 'Whole key'], ['prefix', 'Prefix'], ['field', 'Field of the key']];
@@ -37,7 +37,7 @@ class KeyDialog {
     this.content = h('div', { onclick: (event) => { if (event.target.closest('a')) this.dialog.close(); } });
     this.dialog = openDialog(`${task.erase ? 'Erase' : 'Find'} keys${task.topic ? ` in ${task.topic}` : ''}`, this.content);
     this.dialog.classList.add('broad');
-    this.dialog.addEventListener('close', () => this.stop());
+    this.dialog.addEventListener('close', () => this.erasing || this.stop());
   }
 
   show(...content) {
@@ -103,7 +103,8 @@ class KeyDialog {
       submit.textContent = erasable.length > 0 ? `Erase ${plural(keys, 'key')}` : 'Get a receipt';
       submit.disabled = erasable.length > 0 && keys === 0;
       effect.textContent = erasable.length > 0
-        ? `This removes the values of ${plural(keys, 'key')} from every copy that the cluster controls. It cannot be undone.`
+        ? `This removes the values of ${plural(keys, 'key')} from every copy that the cluster controls. It cannot be undone. ` +
+          'It also compacts the whole topic, so all other keys lose their earlier values too.'
         : 'There is no key to erase. You can still have all copies checked, and get a receipt.';
     };
     const confirmation = form([
@@ -113,26 +114,45 @@ class KeyDialog {
       needsCount && input('Some of these keys may belong to other people. Type their number', 'expect', { type: 'number', required: true, min: 1 }),
       input(this.task.topic ? 'Type the name of the topic' : 'Type the regular expression again', 'confirm', { required: true }),
     ], 'Erase', async ({ confirm, expect }) => {
-      await post('keys/erase', topics, { id: this.id, confirm, expect: Number(expect ?? 0), exclude: [...excluded] });
-      const job = await this.follow('erasing');
-      if (job.state === 'done') this.show(receiptView(job.receipt));
-      else this.showFailure(values, job);
+      const job = await this.erase(topics, { confirm, expect: Number(expect ?? 0), exclude: [...excluded] });
+      if (job.state === 'done') {
+        this.show(receiptView(job.receipt));
+        keepReceipt(this.dialog, job.receipt);
+      } else if (job.state === 'failed') {
+        this.showFailure(values, job);
+        keep(this.dialog, 'bad', sentence(job.error));
+      }
       refresh();
     }, 'danger');
     update();
     return confirmation;
   }
 
+  /** Returns the job when it has ended, or when the user has dismissed the dialog. Closing the dialog changes nothing. */
+  async erase(topics, confirmation) {
+    this.erasing = true;
+    try {
+      await post('keys/erase', topics, { id: this.id, ...confirmation }).catch(async (error) => {
+        const { job } = await request(url('keys/status', { id: this.id })).catch(() => ({}));
+        if (!job || job.state === 'found') throw error; // Otherwise only the answer was lost, now or at an earlier attempt.
+      });
+      keep(this.dialog, 'plain', underWay);
+      return await this.follow('erasing');
+    } finally {
+      this.erasing = false;
+    }
+  }
+
   showFailure(values, job) {
     this.showForm(values, job.error && notice('bad', sentence(job.error)), compactionProgress(job));
   }
 
-  /** Shows the progress, and returns the job once it has left a state or the dialog is closed. It outlasts errors of the network. */
+  /** Shows the progress, and returns the job once it has left a state or the dialog is gone. It outlasts errors of the network. */
   async follow(state) {
     const [status, address] = [h('div.stack', { role: 'status' }), url('keys/status', { id: this.id })];
     let [job, problem] = [{ state }];
     this.show(status);
-    while (this.dialog.open && job.state === state) {
+    while (isReachable(this.dialog) && job.state === state) {
       render(status, problem && notice('bad', sentence(problem.message)), progressOf(job));
       await pause(pauseMs);
       ({ job = job, problem } = await request(address).catch((error) => ({ problem: error })));
@@ -161,7 +181,7 @@ function topicChoice(topic, excluded, changed) {
 function progressOf(job) {
   const erasing = job.state === 'erasing';
   return [
-    h('p', erasing ? ['Erasing… ', muted('Keep this dialog open to get the receipt.')] : 'Searching…'),
+    h('p', erasing ? ['Erasing… ', muted('Stay in the console to get the receipt.')] : 'Searching…'),
     job.topic && h('p', `${job.topic}: ${count(job.read)} of ${plural(job.total, 'offset')} read `, meter(job.read, job.total, 'Progress')),
     compactionProgress(job),
   ];

@@ -1,4 +1,5 @@
 // The result of a search for keys, and the receipt of their erasure.
+import { keep } from '../dialog.js';
 import { h } from '../dom.js';
 import { count, localTime, muted, plural, sentence } from '../format.js';
 import { viewCell } from '../keyview.js';
@@ -57,13 +58,16 @@ export function receiptView(receipt) {
     receipt.complete && h('p', `No copy that the cluster controls has a value that a matching key had before ${localTime(Date.parse(receipt.began))}.`),
     receipt.tombstoneNote && h('p', receipt.tombstoneNote),
     plainTable([
-      text('Topic', 'topic'),
+      wide(text('Topic', 'topic')),
       text('Result', 'coverage'),
-      text('Keys read as', (t) => (t.lookedUp ? 'exact bytes' : t.readAs.map((f) => `${f.form} (${plural(f.records, 'record')})`).join(', '))),
-      text('Records', (t) => (t.counts ? countsOf(t.counts) : '')),
+      wide(text('Keys read as', (t) => (t.lookedUp ? 'exact bytes' : t.readAs.map((f) => `${f.form} (${plural(f.records, 'record')})`).join(', ')))),
+      wide(text('Records', (t) => (t.counts ? countsOf(t.counts) : ''))),
     ], receipt.topics),
     receiptEnd(receipt));
 }
+
+/** The cluster cannot issue a receipt again, so it must outlast its dialog. */
+export const keepReceipt = (dialog, receipt) => keep(dialog, 'plain', `Receipt ${receipt.receipt} is ready.`);
 
 /** @type {(receipt: object) => HTMLElement[]} */
 export function receiptEnd(receipt) {

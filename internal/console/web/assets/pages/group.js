@@ -2,8 +2,8 @@ import { mayWrite, post, request, url } from '../api.js';
 import { charts } from '../chart.js';
 import { ask, deleteButton, readOnlyButton } from '../dialog.js';
 import { h, render } from '../dom.js';
-import { count, exact, known, localTime, muted, plural, sentence } from '../format.js';
-import { number, plainTable, table, text, wide } from '../table.js';
+import { count, exact, figure, known, localTime, muted, plural, sentence, withCommands } from '../format.js';
+import { certain, number, plainTable, table, text, wide } from '../table.js';
 import { assignments, button, heading, input, notice, offsetLink, partitionLink, section, select, tile, tiles } from '../widgets.js';
 import { stateBadge } from './groups.js';
 import { unreadSection } from './tombstones.js';
@@ -40,14 +40,14 @@ export function view(data, { name }) {
   return [
     heading(name, [stateBadge(g.state), ` ${g.type} group`], mayWrite() ? actions : readOnlyButton('Allow changes…')),
     tiles(
-      tile('Lag', count(g.lag), committed ? `in ${committed < total ? `${committed} of ` : ''}${plural(total, 'partition')}` : 'the group has no commits'),
+      tile('Lag', figure(g, 'lag'), committed ? `offsets in ${plural(total, 'partition')}` : 'the group has no commits'),
       tile('Members', count(g.members.length), g.assignor),
       tile('Coordinator', `Broker ${g.coordinator}`, g.epoch && `group epoch ${g.epoch}`)),
-    h('div', g.notes?.map((note) => notice('warn', sentence(note)))),
+    h('div', g.notes?.map((note) => notice('warn', withCommands(note)))),
     unread && (unread.readers.length > 0 || !unread.complete) && unreadSection(unread, data.group.at),
     committed > 0 && charts(data.history?.chart, ['Lag', ['All topics', 'lag']], ['Records per second', ['Consumed', 'consumed']]),
     section('Partitions', table('partitions', partitionColumns, g.partitions)),
-    section('Members', table('members', memberColumns, g.members)),
+    section('Members', table('members', memberColumns, g.members, { empty: certain('No members.') })),
     g.rebalances && section('Last rebalances', rebalances(g.rebalances)),
   ];
 }
@@ -68,7 +68,7 @@ function rebalances({ since, last, unknown }) {
   if (unknown) return notice('warn', sentence(`they are unknown: ${unknown}`));
   return h('div',
     h('p.muted', `The coordinator knows those since ${localTime(Date.parse(since))}.`),
-    plainTable(rebalanceColumns, last, 'No rebalance since then.'));
+    plainTable(rebalanceColumns, last, certain('No rebalance since then.')));
 }
 
 function resetOffsets(g) {

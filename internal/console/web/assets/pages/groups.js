@@ -1,5 +1,5 @@
 import { url } from '../api.js';
-import { count, muted, plural } from '../format.js';
+import { figure, leastOf, muted, plural, tally } from '../format.js';
 import { noneOf } from '../permissions.js';
 import { number, table, text, wide } from '../table.js';
 import { badge, heading, link } from '../widgets.js';
@@ -17,10 +17,17 @@ export const columns = [
   text('State', 'state', stateBadge),
   number('Members', 'members'),
   number('Topics', (g) => (g.members < 0 ? -1 : Object.keys(g.lagByTopic).length)),
-  number('Lag', 'lag', (lag, g) => (g.noCommits ? muted('no commits') : count(lag))),
+  number('Lag', (g) => leastOf(g, 'lag'), (_, g) => (g.noCommits ? muted('no commits') : figure(g, 'lag'))),
 ];
+
+/** Returns the groups that read a topic, with their lag in it as lag. */
+export const readersOf = (topic, groups) => groups?.filter((g) => Object.hasOwn(g.lagByTopic, topic))
+  .map((g) => ({ ...g, lag: g.lagByTopic[topic], atLeast: { lag: g.atLeast?.[`lagByTopic.${topic}`] } }));
 
 export function view(data) {
   const rows = data.groups?.groups;
-  return [heading('Groups', rows && plural(rows.length, 'group')), table('groups', columns, rows, { sort: '-Lag', tools: [], empty: noneOf('groups') })];
+  return [
+    heading('Groups', rows && [tally(rows.length, (n) => plural(n, 'group')), ' · Lag counts offsets, of which a compacted topic has more than records.']),
+    table('groups', columns, rows, { sort: '-Lag', tools: [], empty: noneOf('groups') }),
+  ];
 }

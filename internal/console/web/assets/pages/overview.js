@@ -1,7 +1,7 @@
 import { session, url } from '../api.js';
 import { charts } from '../chart.js';
 import { h } from '../dom.js';
-import { count, inTier, known, muted, plural, sentence, sizeOf, sum } from '../format.js';
+import { atLeast, count, inTier, known, muted, plural, sizeOf, sum, withCommands } from '../format.js';
 import { needs, noneOf } from '../permissions.js';
 import { plainTable, sorted, table, text, wide } from '../table.js';
 import { badge, heading, link, notice, rateTiles, section, tile, tiles } from '../widgets.js';
@@ -55,12 +55,15 @@ function verdict(health) {
   const [tone, title] = toneAndTitle(health.healthy, unchecked);
   // A topic's minimum is among its settings, which the user may not be allowed to read.
   const knowsMinISR = !session.restricted || !health.underReplicated.length || health.underMinIsr.length > 0;
-  const figure = (names, label) => (names.length ? link('topics', troubledTopics, `${count(names.length)} ${label}`) : h('span', `0 ${label}`));
+  const unknown = health.unknown.length;
+  const figure = (names, label) => (names.length
+    ? link('topics', troubledTopics, (unknown ? atLeast : count)(names.length), ` ${label}`) : !unknown && h('span', `0 ${label}`));
   return notice(tone,
     h('div.row.verdict', h('strong', title), (!session.restricted || health.partitions > 0) && [
-      figure(health.offline, 'offline'), knowsMinISR && figure(health.underMinIsr, 'below min ISR'), figure(health.underReplicated, 'under-replicated')]),
+      figure(health.offline, 'offline'), knowsMinISR && figure(health.underMinIsr, 'below min ISR'), figure(health.underReplicated, 'under-replicated'),
+      unknown > 0 && link('topics', troubledTopics, `${plural(unknown, 'partition')} in an unknown state`)]),
     unchecked && h('p', `To check brokers, disks and the quorum, ${needs('DESCRIBE', 'the cluster')}.`),
-    findings.map((f) => h('p', badge(f.severity === 'error' ? 'bad' : 'warn', f.check), ' ', sentence(f.message))));
+    findings.map((f) => h('p', badge(f.severity === 'error' ? 'bad' : 'warn', f.check), ' ', withCommands(f.message))));
 }
 
 const maxListedPartitions = 6;

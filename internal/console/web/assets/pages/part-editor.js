@@ -54,13 +54,21 @@ export class PartEditor {
       schema?.type === 'PROTOBUF' && h('p.muted', 'Fields that the schema lacks are not shown. They are kept only with the same schema.'));
     [this.area, this.choice] = this.element.querySelectorAll('textarea, select');
     this.untouched = this.area.value;
+    this.choice.onchange = () => { this.chosenByUser = true; };
     this.area.oninput = () => { if (this.choice.value === 'null') this.choice.value = 'text'; };
   }
 
-  /** @param {string[]} subjects those of the topic that the record is sent to */
-  offerSubjects(subjects) {
+  /**
+   * Text would be unreadable among records with a schema, so the topic's own subject is preselected for it.
+   * @param {string} topic the one that the record is sent to
+   * @param {string[]} subjects those of that topic
+   */
+  offerSubjects(topic, subjects) {
     if (!this.choice) return;
-    const chosen = this.choice.value;
+    let chosen = this.choice.value;
+    if (!this.chosenByUser && ['json', 'text', 'envelope'].includes(this.original.form)) {
+      chosen = subjects.includes(`${topic}-${this.name}`) ? `${subjectPrefix}${topic}-${this.name}` : this.original.form;
+    }
     const fitting = subjects.filter((s) => !s.endsWith(this.name === 'key' ? '-value' : '-key')).map((s) => subjectPrefix + s);
     const offered = [...new Set([...fitting, chosen])].filter((form) => form.startsWith(subjectPrefix));
     render(this.choice, [...this.forms, ...offered.map((form) => [form, `JSON, encoded with ${form.slice(subjectPrefix.length)}`])]

@@ -19,7 +19,7 @@ const matches = [['', 'Contains'], ['equals', 'Equals'], ['regex', 'Regular expr
 const conditions = Array.from({ length: maxConditions }, (_, i) => ['in', 'field', 'match', 'text'].map((name) => name + (i ? i + 1 : '')));
 
 /** The parameters that select records. */
-export const searchParams = ['since', 'before', 'late', 'ignoreCase', ...conditions.flat()];
+export const searchParams = ['since', 'before', 'ignoreCase', ...conditions.flat()];
 
 /** The parameters of the controls that are folded away. */
 const foldedParams = ['partition', 'decoder', 'valueDecoder', 'conditions', ...searchParams.filter((name) => name !== 'text')];
@@ -73,7 +73,7 @@ export function searchForm(topic, params, compacted, listTools) {
     const origin = values.table ? 'newest' : chosen;
     visit(href('topic', {
       name: topic.topic, from: origin, ...values, at: { offset: offset?.trim(), time: millis(time) ?? Date.now() - 36e5 }[origin],
-      since: millis(since), before: millis(before), late: before ? params.late : null, conditions: count > 1 ? count : null,
+      since: millis(since), before: millis(before), conditions: count > 1 ? count : null,
       columns: params.columns, follow: origin === 'newest' ? params.follow : null,
     }));
   };

@@ -12,22 +12,28 @@ addEventListener('hashchange', () => ticked.clear());
 /** @type {(record: Listed) => string} */
 const placeOf = ({ partition, offset }) => `offset ${offset} of partition ${partition}`;
 
+/** A topic that is created again has other records at the same places. */
+const idOf = (record) => `${record.topicId} ${placeOf(record)}`;
+
 /** @type {(records: Listed[], on: boolean) => void} */
 function tick(records, on) {
-  records.map(placeOf).forEach((place) => (on ? ticked.add(place) : ticked.delete(place)));
+  records.map(idOf).forEach((id) => (on ? ticked.add(id) : ticked.delete(id)));
   redraw();
 }
 
+/** A record that was sent, in whatever form, must not go again with the others. */
+export const untick = (record) => tick([record], false);
+
 /** @type {(record: Listed) => HTMLElement} */
 export const selectionBox = (record) => h('input', {
-  type: 'checkbox', 'aria-label': `Select ${placeOf(record)}`, checked: ticked.has(placeOf(record)), onchange: (event) => tick([record], event.target.checked),
+  type: 'checkbox', 'aria-label': `Select ${placeOf(record)}`, checked: ticked.has(idOf(record)), onchange: (event) => tick([record], event.target.checked),
 });
 
 /** @type {(topic: string, records: Listed[]) => Array} */
 export function selectionTools(topic, records) {
-  const chosen = records.filter((r) => ticked.has(placeOf(r)));
+  const chosen = records.filter((r) => ticked.has(idOf(r)));
   return [
     checkbox('Select all', { checked: chosen.length === records.length, onchange: (event) => tick(records, event.target.checked) }),
-    chosen.length > 0 && button(`Send ${chosen.length} again…`, () => sendUnchanged(topic, chosen, (r) => tick([r], false))),
+    chosen.length > 0 && button(`Send ${chosen.length} again…`, () => sendUnchanged(topic, chosen, untick)),
   ];
 }

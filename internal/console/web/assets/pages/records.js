@@ -9,14 +9,14 @@ import { isJSON, isJSONDocument, unescaped } from '../json.js';
 import { isDecoded, oneLine, viewCell, windowOf } from '../keyview.js';
 import { href, hrefWith } from '../route.js';
 import { stopSearch } from '../search.js';
-import { number, plainTable, text, wide } from '../table.js';
+import { certain, number, plainTable, text, wide } from '../table.js';
 import { copyButton, plainBlock, textBlock } from '../textblock.js';
 import { badge, button, download, meter, notice, offsetLink } from '../widgets.js';
 import { eraseKeyOf } from './find.js';
 import { chooseColumns, fieldColumns } from './record-columns.js';
 import { eraseRecord } from './record-erase.js';
 import { searchForm, searchParams } from './record-search.js';
-import { selectionBox, selectionTools } from './record-selection.js';
+import { selectionBox, selectionTools, untick } from './record-selection.js';
 import { editAndSend, sendUnchanged } from './resend.js';
 import { formatName } from './schemas.js';
 
@@ -47,8 +47,9 @@ const maySendFrom = (page) => mayWrite() && page?.records.some((r) => !r.decoded
 export const listTools = (page, topic, params) => h('div.row.selection',
   h('div.row', maySendFrom(page) && selectionTools(topic, page.records)), button('Columns…', () => chooseColumns(page, params.columns)));
 
-/** @type {(params: object, options: ListOptions) => string} */
-function emptyText(params, { oneKey }) {
+/** @type {(page: object | undefined, params: object, options: ListOptions) => string} */
+function emptyText(page, params, { oneKey }) {
+  if (page?.covered.some((c) => c.error)) return 'Unknown, because some partitions are missing.';
   if (oneKey || searchParams.some((name) => params[name])) return 'No record in the searched offsets matches.';
   return params.table ? 'No key in the searched offsets has a value.' : 'No records here.';
 }
@@ -61,10 +62,8 @@ export function recordsList(page, topic, params, options) {
     page?.openTransactions?.length > 0 && notice('warn',
       `An open transaction hides the last records of ${plural(page.openTransactions.length, 'partition')}, so the table lacks their changes.`),
     h('div', page?.limited && searchProgress(page)),
-    plainTable(columnsOf(page, open, { ...options, maySend: maySendFrom(page) }), page?.records, emptyText(params, options)),
+    plainTable(columnsOf(page, open, { ...options, maySend: maySendFrom(page) }), page?.records, certain(emptyText(page, params, options))),
     params.table && h('p.muted.footnote', 'The table has the newest committed value of each key, the latest change first, and no deleted keys.'),
-    page?.skipped > 0 && h('p.muted.footnote', `The search ends at each partition’s first record after the time range, and leaves out ` +
-      `${plural(page.skipped, 'offset')}. If timestamps are out of order, `, h('a', { href: hrefWith({ late: 1, cursor: null }) }, 'search those too'), '.'),
     page && h('div.row.pager', coverage(page),
       page.records.length > 0 && button('Download page', () => downloadPage(topic, page.records).catch(complain),
         { title: 'Lines of JSON, as kbroker produce --format json reads them' }),
@@ -215,21 +214,23 @@ function block(data) {
 const partHeading = (title, what, data) => h('div.part', h('h3', title),
   Boolean(data?.text || data?.base64) && copyButton(what, () => data.text ?? toHex(toBytes(data)).replaceAll(' ', '')));
 
-export async function loadWhole(name, { partition, offset }, { decoder, valueDecoder } = {}) {
+export async function loadWhole(name, { topicId, partition, offset }, { decoder, valueDecoder } = {}) {
   const { page } = await request(recordsAddress({ name, partition, from: 'record', at: offset, decoder, valueDecoder }));
   if (!page.records.length) throw new Error(page.covered[0].error ?? 'the record has been removed');
+  if (topicId && page.records[0].topicId !== topicId) throw new Error('the topic was deleted and created again: load the page again');
   if (page.records[0].truncated) throw new Error('the record has more than 10,000 headers: read it with kbroker consume');
   return page.records[0];
 }
 
 /** Saves whole records in the order in which they were written, so that producing the file keeps the last value of each key. */
 async function downloadPage(topic, records) {
-  const kept = inWrittenOrder(records.filter((r) => r.state !== 'aborted'));
+  const kept = inWrittenOrder(records.filter((r) => !r.state));
   const lines = [];
   for (const r of kept) lines.push(jsonLine(topic, r.truncated ? await loadWhole(topic, r) : r));
   download(`${topic}.jsonl`, new Blob(lines));
-  const omitted = records.length - kept.length;
-  toast(`Saved ${plural(kept.length, 'record')}${omitted ? `, without ${omitted} of aborted transactions` : ''}.`);
+  const omitted = [['aborted', 'of aborted transactions'], ['unstable', 'in or behind open transactions']]
+    .map(([state, why]) => [records.filter((r) => r.state === state).length, why]).filter(([n]) => n > 0).map((part) => part.join(' '));
+  toast(`Saved ${plural(kept.length, 'record')}${omitted.length ? `, without ${omitted.join(' and ')}` : ''}.`);
 }
 
 /**
@@ -266,8 +267,8 @@ async function showRecord(topic, listed, params, { mayErase, erasable, oneKey })
       r.key && !oneKey && h('a.button', { href: history }, 'Key history'),
       r.value && button('Download value', () => download(`${topic}-${r.partition}-${r.offset}`, toBytes(r.value))),
       mayWrite() && !r.decoded && [
-        button('Send again…', instead(() => sendUnchanged(topic, [r]))),
-        button('Edit and send…', instead(() => editAndSend(topic, r)))],
+        button('Send again…', instead(() => sendUnchanged(topic, [r], untick))),
+        button('Edit and send…', instead(() => editAndSend(topic, r, untick)))],
       erasable && button('Erase this record…', instead(() => eraseRecord(erasable, r,
         h('div.stack', h('div', h('h3', 'Key'), keyCell(r)), h('div', h('h3', 'Value'), valueCell(r))))), { class: 'danger' }),
       mayErase && r.key && button('Erase this key…', instead(() => eraseKeyOf(topic, r, decoder)), { class: 'danger' })),

@@ -1,18 +1,24 @@
 // Sends copies of records to any topic, as for the repair of dead letters. The broker copies the bytes.
-import { post, request, url } from '../api.js';
+import { postRecords, request, url } from '../api.js';
 import { encodeText } from '../data.js';
 import { ask } from '../dialog.js';
-import { h } from '../dom.js';
+import { h, render } from '../dom.js';
 import { headerName, inWrittenOrder } from '../export.js';
 import { muted, plural } from '../format.js';
 import { checkbox, input, notice, pairs, textarea } from '../widgets.js';
 import { PartEditor } from './part-editor.js';
-import { partitionChoice, partitionFields } from './partition-choice.js';
+import { lastFallback, partitionChoice, partitionFields } from './partition-choice.js';
 import { subjectsOf } from './topic-forms.js';
 
-/** @typedef {{partition: number, offset: number | string, key: ?object, value: ?object, headers: object[], origin?: string, state?: string}} Listed */
+/** @typedef {{topicId: string, partition: number, offset: number | string, key: ?object, value: ?object, headers: object[], origin?: string, state?: string}} Listed */
 
 const maxSuggestions = 2000;
+
+/** @type {(records: Listed[]) => string[]} */
+const originsOf = (records) => [...new Set(records.map((r) => r.origin ?? ''))];
+
+/** @type {(records: Listed[]) => string} */
+const suggestedTarget = (records) => (originsOf(records).length === 1 ? originsOf(records)[0] : '');
 
 /**
  * Returns the fields that choose the target, and the warnings about the records.
@@ -21,15 +27,19 @@ const maxSuggestions = 2000;
  * @returns {Array}
  */
 function targetFields(records, onTarget = () => {}) {
-  const origins = [...new Set(records.map((r) => r.origin ?? ''))];
-  const value = origins.length === 1 ? origins[0] : '';
+  const [origins, value] = [originsOf(records), suggestedTarget(records)];
+  const onchange = ({ target: field }) => {
+    const [topic, fallback] = [field.value.trim(), field.form.elements.ifUnclear];
+    if (fallback.value === 'ask' || fallback.querySelector('[selected]')?.value === fallback.value) fallback.value = lastFallback(topic);
+    onTarget(topic);
+  };
   const suggestions = h('datalist', { id: 'targets' });
   request(url('topics')).then(({ topics }) => suggestions.append(
     ...topics.filter((t) => !t.internal && !t.mirror).slice(0, maxSuggestions).map((t) => h('option', { value: t.topic }))), () => {});
   onTarget(value);
   const [tombstones, uncommitted] = [records.filter((r) => !r.value).length, records.filter((r) => r.state).length];
   return [
-    input('To topic', 'target', { value, required: true, list: 'targets', onchange: (event) => onTarget(event.target.value.trim()) }),
+    input('To topic', 'target', { value, required: true, list: 'targets', onchange }),
     suggestions,
     origins.length === 1 && h('p.muted', value ? 'The headers name this topic as the origin.' : 'No known header names the origin.'),
     origins.length > 1 && notice('warn', 'The headers do not name the same origin for all records. They all go to the topic that you name.'),
@@ -40,19 +50,21 @@ function targetFields(records, onTarget = () => {}) {
 
 /**
  * These come last in a dialog, next to the question that the broker may ask.
- * @type {(source: string) => HTMLElement[]}
+ * @type {(source: string, records: Listed[]) => HTMLElement[]}
  */
-const placeFields = (source) => [
-  partitionFields([['origin', 'Where the record has come from']]),
+const placeFields = (source, records) => [
+  partitionFields(suggestedTarget(records), [['origin', 'Where the record has come from']]),
   checkbox(`Use the same partition numbers as in ${source} instead`, { name: 'samePartition' }),
 ];
 
 /** @type {(source: string, records: Listed[], values: Object<string, string>, edit?: object) => Promise<{sent: object[], failure?: string}>} */
 function resend(source, records, values, edit) {
-  return post('topic/resend', values.target.trim(), {
+  const target = values.target.trim();
+  return postRecords('topic/resend', target, {
+    sourceId: records[0].topicId,
     records: records.map(({ partition, offset }) => ({ partition, offset: String(offset) })),
     samePartition: Boolean(values.samePartition),
-    ...partitionChoice(values),
+    ...partitionChoice(target, values),
     edit,
   }, { source });
 }
@@ -65,14 +77,14 @@ const sentMessage = (target, sent) =>
  * After a failure, the same dialog sends only the records that are left.
  * @param {string} source
  * @param {Listed[]} records
- * @param {(record: Listed) => void} [onSent]
+ * @param {(record: Listed) => void} onSent
  */
-export function sendUnchanged(source, records, onSent = () => {}) {
+export function sendUnchanged(source, records, onSent) {
   const left = inWrittenOrder(records);
   ask(`Send ${plural(records.length, 'record')} again`, [
     h('p', `A copy has the same key, value, headers and schema, and the present time. The original stays in ${source}.`),
     targetFields(records),
-    placeFields(source),
+    placeFields(source, records),
   ], 'Send', async (values) => {
     const { sent, failure } = await resend(source, left, values);
     left.splice(0, sent.length).forEach(onSent);
@@ -85,25 +97,38 @@ export function sendUnchanged(source, records, onSent = () => {}) {
 /**
  * @param {string} source
  * @param {Listed & {keySchema?: object, valueSchema?: object}} record a whole record
+ * @param {(record: Listed) => void} onSent
  */
-export function editAndSend(source, record) {
+export function editAndSend(source, record, onSent) {
   const [key, value] = [new PartEditor('Key', record.key, record.keySchema), new PartEditor('Value', record.value, record.valueSchema)];
-  const offerSubjects = (topic) => subjectsOf(topic).then(({ subjects = [] }) => [key, value].forEach((part) => part.offerSubjects(subjects)));
+  const doubt = h('div');
+  let offering;
+  const offerSubjects = (topic) => {
+    const latest = (topic ? subjectsOf(topic) : Promise.resolve({})).then(({ subjects = [], error }) => {
+      if (offering !== latest) return;
+      render(doubt, error?.status >= 500 && notice('warn', `The topic’s schemas are unknown, so none is offered: ${error.message}`));
+      [key, value].forEach((part) => part.offerSubjects(topic, subjects));
+    });
+    offering = latest;
+  };
   const keep = (header, i) => checkbox(h('code.clip', headerName(header), ' ', muted(header.value?.text?.slice(0, 200))), { name: `keep${i}`, checked: true });
   ask(`Edit a copy of offset ${record.offset}`, [
     targetFields([record], offerSubjects),
+    doubt,
     key.element,
     value.element,
     record.headers.length > 0 && h('fieldset.headers', h('legend', 'Headers to keep'), record.headers.map(keep)),
     textarea('New headers, one name=text per line', 'headers', 1),
-    placeFields(source),
+    placeFields(source, [record]),
   ], 'Send', async (values) => {
+    await offering;
     const { sent } = await resend(source, [record], values, {
       key: key.edit(),
       value: value.edit(),
       dropHeaders: [...record.headers.keys()].filter((i) => !values[`keep${i}`]),
       addHeaders: pairs(values.headers, 'header').map(([name, text]) => ({ key: name, value: encodeText(text) })),
     });
+    onSent(record);
     return sentMessage(values.target, sent);
   });
 }

@@ -1,7 +1,7 @@
 import { url } from '../api.js';
 import { openDialog } from '../dialog.js';
 import { h } from '../dom.js';
-import { ago, bytes, count, exact, known, muted, plural, sentence, sum } from '../format.js';
+import { ago, bytes, count, exact, known, muted, plural, sentence, sum, tally } from '../format.js';
 import { noneOf } from '../permissions.js';
 import { number, plainTable, table, text, wide } from '../table.js';
 import { badge, button, heading, notice, section, tile, tiles } from '../widgets.js';
@@ -22,14 +22,15 @@ export function view({ tier }) {
   const all = tier?.partitions;
   const locations = [...new Set(tier?.stores.map((s) => s.location).filter(Boolean))];
   const objects = sum(all, 'objects');
+  const total = (field) => tally(sum(all, field), bytes);
   return [
     heading('Tiered storage', tier && (locations.join(', ') || 'No broker has a store.')),
     h('div', locations.length > 0 && storeNotices(tier.stores)),
     tiles(
-      tile('In the tier', bytes(sum(all, 'tieredBytes')), known(objects) && `in ${plural(objects, 'object')}`),
-      tile('On disk', bytes(sum(all, 'localBytes')), 'before replication'),
-      tile('Not uploaded', bytes(sum(all, 'pendingBytes')), 'only on the disks'),
-      tile('To be deleted', bytes(sum(all, 'deletingBytes')), 'expired or replaced')),
+      tile('In the tier', total('tieredBytes'), objects > 0 && ['in ', tally(objects, (n) => plural(n, 'object'))]),
+      tile('On disk', total('localBytes'), 'before replication'),
+      tile('Not uploaded', total('pendingBytes'), 'only on the disks'),
+      tile('To be deleted', total('deletingBytes'), 'expired or replaced')),
     section('Tiered partitions', tierTable(tier, () => true)),
     tier?.deletions.length > 0 && section('Former tiers', table('deletions', [
       text('Topic', 'topic'),

@@ -1,4 +1,4 @@
-import { post, request, session, url } from '../api.js';
+import { post, postRecords, request, session, url } from '../api.js';
 import { encodeText } from '../data.js';
 import { ask, confirmRisks } from '../dialog.js';
 import { h } from '../dom.js';
@@ -88,9 +88,9 @@ export async function produce({ topic }) {
     subjects.length > 0 && h('p.muted', 'With a schema, write JSON. It is encoded with the subject’s latest version.'),
     checkbox('Send a tombstone instead', { name: 'tombstone' }),
     textarea('Headers, one name=text per line', 'headers', 2),
-    partitionFields(),
+    partitionFields(topic),
   ], 'Send', (values) => send(topic, {
-    ...partitionChoice(values),
+    ...partitionChoice(topic, values),
     key: values.key ? encodeText(values.key) : null,
     value: values.tombstone ? null : encodeText(values.value),
     keySchema: schemaChoice(values.keySubject, values.keyMessage),
@@ -101,6 +101,6 @@ export async function produce({ topic }) {
 
 /** Writes a record whose bytes are in Base64, and returns a message for the user. */
 async function send(topic, record) {
-  const { partition, offset } = await post('topic/produce', topic, record);
+  const { partition, offset } = await postRecords('topic/produce', topic, record);
   return `Written to partition ${partition} at offset ${offset}.`;
 }

@@ -12,7 +12,7 @@ import { compactionTab } from './compaction.js';
 import { compactNow } from './compact.js';
 import { emptyTopic } from './empty.js';
 import { findKeys } from './find.js';
-import { columns as groupColumns } from './groups.js';
+import { columns as groupColumns, readersOf } from './groups.js';
 import { lookUpKey } from './key.js';
 import { mirroredNotice } from './mirror.js';
 import { recordsAddress, recordsTab } from './records.js';
@@ -106,11 +106,17 @@ const chartsOfTopic = [
   ['Lag', ['Slowest group', 'maxLag']],
 ];
 
+const silentBadge = (id) => badge('warn', `${id} does not answer`);
+
+function replicaBadge(p, id) {
+  if (p.silent?.includes(id)) return silentBadge(id);
+  return p.inSync.includes(id) ? badge('plain', id) : badge('warn', `${id} out of sync`);
+}
+
 const partitionColumns = (name) => [
   text('Partition', (p) => `Partition ${p.partition}`, (label, { partition }) => link('topic', { name, partition }, label)),
-  text('Leader', 'leader', (id) => (known(id) ? id : badge('bad', 'none'))),
-  text('Replicas', (p) => p.inSync.length, (_, p) =>
-    p.replicas.map((id) => [p.inSync.includes(id) ? badge('plain', id) : badge('warn', `${id} out of sync`), ' '])),
+  text('Leader', 'leader', (id, p) => (known(id) ? (p.silent?.includes(id) && silentBadge(id)) || id : badge('bad', 'none'))),
+  text('Replicas', (p) => p.inSync.length, (_, p) => p.replicas.map((id) => [replicaBadge(p, id), ' '])),
   number('Start', 'startOffset', exact),
   number('End', 'endOffset', exact),
   recordsColumn,
@@ -119,8 +125,7 @@ const partitionColumns = (name) => [
 ];
 
 function readers(name, groups) {
-  const rows = groups?.filter((g) => Object.hasOwn(g.lagByTopic, name)).map((g) => ({ ...g, lag: g.lagByTopic[name] }));
-  return table('groups', groupColumns, rows, { sort: '-Lag', empty: noneOf('groups of this topic', 'No group reads this topic.') });
+  return table('groups', groupColumns, readersOf(name, groups), { sort: '-Lag', empty: noneOf('groups of this topic', 'No group reads this topic.') });
 }
 
 const sourceNames = { DYNAMIC_TOPIC_CONFIG: 'this topic', DEFAULT_CONFIG: 'default' };

@@ -3,7 +3,7 @@ import { h } from '../dom.js';
 import { ago, duration, exact } from '../format.js';
 import { noneOf } from '../permissions.js';
 import { number, table, text, wide } from '../table.js';
-import { assignments, badge, heading, notice, offsetLink, partitionLink, section } from '../widgets.js';
+import { assignments, badge, heading, link, notice, offsetLink, partitionLink, section } from '../widgets.js';
 
 export const sources = () => ({ transactions: url('transactions') });
 
@@ -20,6 +20,7 @@ const idColumns = (now) => [
   wide(text('Transactional id', 'transactionalId')),
   text('State', 'state', (state, t) => badge(isOpen(t) ? 'warn' : 'plain', state)),
   number('Open for', (t) => (isOpen(t) && t.started ? Math.max(0, now - Date.parse(t.started)) : -1), (ms) => ms >= 0 && duration(ms)),
+  wide(text('Blocks groups', (t) => t.blocks?.join(), (_, t) => t.blocks?.map((name) => h('div', link('group', { name }, name))))),
   number('Timeout', 'timeoutMs', duration),
   number('Producer', 'producerId', exact),
   number('Coordinator', 'coordinator', exact),
@@ -31,6 +32,7 @@ export function view(data) {
   return [
     heading('Transactions', 'An open transaction stops read_committed consumers and compaction at its first offset.'),
     section('Hanging',
+      h('p.muted', 'A transaction hangs if no coordinator will end it. All others end with their timeout at the latest.'),
       h('div', hanging?.length > 0 && notice('bad', 'None of the transactional ids that you may see will end these. ',
         h('code', 'kbroker transaction abort'), ' ends one by force.')),
       table('hanging transactions', hangingColumns(at), hangingForbidden ? null : hanging, { empty: noneOf('hanging transactions') })),

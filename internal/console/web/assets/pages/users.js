@@ -30,7 +30,7 @@ export function view({ users: answer }) {
   const editable = mayOnCluster(answer, 'ALTER');
   return [
     securityFrame(users && `${plural(users.length, 'SCRAM user')}. Users of PLAIN, OAuth, Kerberos and certificates are defined elsewhere.`,
-      editable && button('Create user', () => createUser(users), { class: 'primary' })),
+      editable && button('Create user', createUser, { class: 'primary' })),
     table('users', [...columns, rowActions(editable)], users, { sort: 'User', tools: [], empty: 'No SCRAM users.' }),
   ];
 }
@@ -40,20 +40,19 @@ function passwordFields() {
   return h('div.pair', input('Password', 'password', attributes), input('Repeat the password', 'repeated', attributes));
 }
 
-function setPassword(name, values) {
+function setPassword(name, values, create) {
   if (values.password !== values.repeated) throw new Error('the two passwords differ');
-  return post('user/password', name, { password: values.password, mechanisms: checked(values, 'mechanism') });
+  return post('user/password', name, { password: values.password, mechanisms: checked(values, 'mechanism'), create });
 }
 
-function createUser(users) {
+function createUser() {
   ask('Create a user', [
     input('Name', 'name', { required: true }),
     passwordFields(),
     choices('Mechanisms', mechanisms.map((m) => checkbox(m, { name: `mechanism:${m}`, checked: true }))),
   ], 'Create', async (values) => {
     const name = values.name.trim();
-    if (users.some((u) => u.name === name)) throw new Error(`the user ${name} exists already`);
-    showNotices(`${name} may have permissions already`, await setPassword(name, values));
+    showNotices(`${name} may have permissions already`, await setPassword(name, values, true));
     return `Created ${name}.`;
   });
 }

@@ -1,4 +1,4 @@
-package cli
+package compaction
 
 import (
 	"testing"
@@ -6,21 +6,20 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/internal/admin"
-	"github.com/kbroker/kbroker/internal/admin/compaction"
 )
 
 func TestEveryDelayOfCompactionHasOneSentence(t *testing.T) {
 	require.Equal(t, []string{"No broker or group delays the removal of the tombstones that compaction has met so far."},
-		compactionDelays([]compaction.Partition{{Topic: "t", Tombstones: 1}}, nil))
+		Delays([]Partition{{Topic: "t", Tombstones: 1}}, nil))
 
-	since, down := admin.TimeOf(1), []compaction.ReplicaWait{{Broker: 3, State: "down", Tombstones: 1}}
+	since, down := admin.TimeOf(1), []ReplicaWait{{Broker: 3, State: "down", Tombstones: 1}}
 	require.Equal(t, []string{
 		"2 tombstones wait for broker 3, which is down.",
 		"The removal of tombstones in full-0 waits for a pass that has failed: no space left",
 		"The removal of tombstones in asking-0 waits for an answer: the coordinator is down",
 		"The removal of tombstones in old-0 waits for broker 2.",
 		"The removal of tombstones in t-0, t-1, unnamed-0 waits for groups that have not read them.",
-	}, compactionDelays([]compaction.Partition{
+	}, Delays([]Partition{
 		{Topic: "asking", HeldForGroupsSince: since, Obstacle: "the coordinator is down"},
 		{Topic: "full", Error: "no space left"},
 		{Topic: "old", HeldSince: since, WaitsFor: []int32{2}},
@@ -34,8 +33,8 @@ func TestAPartitionThatCouldNotBeAskedComesFirst(t *testing.T) {
 	const unknown = "It is not known whether tombstones wait in t-1, for which no leader could be asked."
 	missing := admin.PartitionErrors{}
 	missing.Add("t", 1, admin.ErrNoLeader)
-	require.Equal(t, []string{unknown}, compactionDelays(nil, missing))
-	require.Equal(t, []string{unknown}, compactionDelays([]compaction.Partition{{Topic: "t"}}, missing))
-	waiting := compaction.Partition{Topic: "t", Waits: []compaction.ReplicaWait{{Broker: 3, State: "down", Tombstones: 1}}}
-	require.Equal(t, []string{unknown, "1 tombstone waits for broker 3, which is down."}, compactionDelays([]compaction.Partition{waiting}, missing))
+	require.Equal(t, []string{unknown}, Delays(nil, missing))
+	require.Equal(t, []string{unknown}, Delays([]Partition{{Topic: "t"}}, missing))
+	waiting := Partition{Topic: "t", Waits: []ReplicaWait{{Broker: 3, State: "down", Tombstones: 1}}}
+	require.Equal(t, []string{unknown, "1 tombstone waits for broker 3, which is down."}, Delays([]Partition{waiting}, missing))
 }

@@ -1,17 +1,15 @@
-package cli
+package compaction
 
 import (
 	"fmt"
 	"strings"
 
 	"github.com/kbroker/kbroker/internal/admin"
-	"github.com/kbroker/kbroker/internal/admin/compaction"
 	"github.com/kbroker/kbroker/internal/base/lists"
-	"github.com/kbroker/kbroker/internal/cli/output"
 )
 
-// compactionDelays returns the sentences with which compaction describe begins: what waits for whom. There is at least one.
-func compactionDelays(partitions []compaction.Partition, missing admin.PartitionErrors) (sentences []string) {
+// Delays returns the sentences with which compaction describe and the console begin: what waits for whom. There is at least one.
+func Delays(partitions []Partition, missing admin.PartitionErrors) (sentences []string) {
 	var unasked []string
 	for _, reason := range lists.SortedKeys(missing) {
 		unasked = append(unasked, missing[reason]...)
@@ -20,7 +18,7 @@ func compactionDelays(partitions []compaction.Partition, missing admin.Partition
 		sentences = append(sentences, fmt.Sprintf("It is not known whether tombstones wait in %s, for which no leader could be asked.",
 			admin.AbridgePartitions(unasked)))
 	}
-	for _, w := range compaction.SumWaits(partitions) {
+	for _, w := range SumWaits(partitions) {
 		sentences = append(sentences, describeReplicaWait(w))
 	}
 	namesByDelay := map[string][]string{}
@@ -38,13 +36,13 @@ func compactionDelays(partitions []compaction.Partition, missing admin.Partition
 	return sentences
 }
 
-func describeReplicaWait(w compaction.ReplicaWait) string {
+func describeReplicaWait(w ReplicaWait) string {
 	var kept []string
 	if w.Tombstones > 0 {
-		kept = append(kept, output.Plural(int(w.Tombstones), "tombstone"))
+		kept = append(kept, plural(w.Tombstones, "tombstone"))
 	}
 	if w.Markers > 0 {
-		kept = append(kept, output.Plural(int(w.Markers), "marker"))
+		kept = append(kept, plural(w.Markers, "marker"))
 	}
 	verb := "wait"
 	if w.Tombstones+w.Markers == 1 {
@@ -54,9 +52,13 @@ func describeReplicaWait(w compaction.ReplicaWait) string {
 }
 
 // otherDelays returns the end of a sentence for each delay that the partition's Waits do not count.
-func otherDelays(p compaction.Partition) (delays []string) {
+func otherDelays(p Partition) (delays []string) {
 	if len(p.Waits) == 0 && len(p.WaitsFor) > 0 && !p.HeldSince.IsZero() { // An older leader names the brokers without counts.
-		delays = append(delays, fmt.Sprintf("waits for broker %s.", output.JoinInts(p.WaitsFor)))
+		var ids []string
+		for _, id := range p.WaitsFor {
+			ids = append(ids, fmt.Sprint(id))
+		}
+		delays = append(delays, fmt.Sprintf("waits for broker %s.", strings.Join(ids, ",")))
 	}
 	if p.Obstacle != "" {
 		delays = append(delays, "waits for an answer: "+p.Obstacle)
@@ -67,4 +69,11 @@ func otherDelays(p compaction.Partition) (delays []string) {
 		delays = append(delays, "waits for a pass that has failed: "+p.Error)
 	}
 	return delays
+}
+
+func plural(n int64, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
 }

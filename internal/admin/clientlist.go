@@ -97,7 +97,7 @@ func listClients(ctx context.Context, c *Client, query clientapi.ClientsQuery, b
 	indexes := map[clientapi.Identity]int{}
 	for i, b := range nodes.Brokers {
 		if errs[i] != nil {
-			c.Warnf("clients are missing: %v", errs[i])
+			Lackf(c, "clients are missing: %v", errs[i])
 			list.Missing = append(list.Missing, MissingBroker{b.NodeID, errs[i].Error()})
 			continue
 		}

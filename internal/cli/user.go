@@ -98,9 +98,9 @@ func userList(o command.Options) *cobra.Command {
 
 func userDelete(o command.Options) *cobra.Command {
 	c := &cobra.Command{
-		Use: "delete USER...", Short: "Delete the passwords of users; their ACLs and tokens stay",
+		Use: "delete USER...", Short: "Delete the passwords of users; their ACLs stay",
 		Long: "Delete the passwords of users. Once a user has none left, each of its connections is closed at its next request.\n" +
-			"Its ACLs and delegation tokens stay.",
+			"Its delegation tokens are revoked, and its ACLs stay.",
 		Args: command.Args(1, -1, "the names of users"),
 	}
 	r, mechanisms := o.Remote(c), addMechanismFlag(c)

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/internal/base/identity"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/metadata/scram"
 )
@@ -53,7 +54,25 @@ func (v *view) alterUserSCRAMCredentials(req *kmsg.AlterUserSCRAMCredentialsRequ
 		result.ErrorCode, result.ErrorMessage = answerOf(err)
 		resp.Results = append(resp.Results, result)
 	}
-	return decision{response: resp, records: records, visible: true}
+	return decision{response: resp, records: append(records, v.revokeTokensOfDeleted(records)...), visible: true}
+}
+
+// revokeTokensOfDeleted removes the delegation tokens of the users who lose their last credential. That includes those that they have
+// requested for others, because they know the passwords of these.
+func (v *view) revokeTokensOfDeleted(changes []metadata.Record) (records []metadata.Record) {
+	deleted := map[identity.Principal]bool{}
+	for _, change := range changes {
+		if r, ok := change.(*metadata.RemoveSCRAMCredentialRecord); ok && len(v.img.SCRAMUser(r.Name)) == 1 {
+			deleted[identity.User(r.Name)] = true
+		}
+	}
+	for t := range v.img.DelegationTokens() {
+		if deleted[t.Owner] || deleted[t.Requester] {
+			v.log.Info("revoking a delegation token of a deleted user", zap.String("token", t.ID), zap.Stringer("owner", t.Owner))
+			records = append(records, &metadata.RemoveDelegationTokenRecord{ID: t.ID})
+		}
+	}
+	return records
 }
 
 func (v *view) logCredentialChange(record metadata.Record) {

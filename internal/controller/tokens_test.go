@@ -37,6 +37,32 @@ func TestCredentialsAndTokensWaitForTheFeatureLevel(t *testing.T) {
 	require.Len(t, upgraded.createDelegationToken(&kmsg.CreateDelegationTokenRequest{}).records, 1)
 }
 
+func TestLastCredentialOfAUserTakesItsTokensAlong(t *testing.T) {
+	cfg, _, err := config.Load(config.Options{})
+	require.NoError(t, err)
+	token := func(id, owner, requester string) metadata.Record {
+		return &metadata.DelegationTokenRecord{Token: metadata.DelegationToken{ID: id, Owner: identity.User(owner), Requester: identity.User(requester)}}
+	}
+	v, err := (&view{img: metadata.Empty(), cfg: cfg, log: zap.NewNop()}).with(
+		&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelSecurity},
+		token("own", "a", "a"), token("given", "a", "b"), token("requested", "b", "a"), token("other", "b", "b"))
+	require.NoError(t, err)
+	alter := func(req *kmsg.AlterUserSCRAMCredentialsRequest) int {
+		v, err = v.with(v.alterUserSCRAMCredentials(req).records...)
+		require.NoError(t, err)
+		return v.img.DelegationTokenCount()
+	}
+	deletion := func(mechanism int8) *kmsg.AlterUserSCRAMCredentialsRequest {
+		return &kmsg.AlterUserSCRAMCredentialsRequest{Deletions: []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "a", Mechanism: mechanism}}}
+	}
+	for _, mechanism := range []int8{1, 1, 2} {
+		require.Equal(t, 4, alter(&kmsg.AlterUserSCRAMCredentialsRequest{Upsertions: []kmsg.AlterUserSCRAMCredentialsRequestUpsertion{upsertion("a", mechanism)}}))
+	}
+	require.Equal(t, 4, alter(deletion(1)))
+	require.Equal(t, 1, alter(deletion(2)))
+	require.NotNil(t, v.img.DelegationToken("other"))
+}
+
 func TestTokenIndexAgreesWithTheImage(t *testing.T) {
 	const tokens = 100
 	random := rand.New(rand.NewPCG(3, 4))

@@ -53,26 +53,21 @@ func (r *transfer) compactedPast(ctx context.Context, spec *readSpec, read offse
 	if err != nil {
 		return fmt.Errorf("compaction may have passed --until, %s; the check has failed: %w", consequence, err)
 	}
-	verb := "may have"
-	var names, lagging []string
-	for _, tp := range withGaps {
-		if suspicions[tp] == unlessLagHeld {
-			lagging = append(lagging, tp.String())
-			continue
-		}
-		names = append(names, tp.String())
-		if suspicions[tp] == passed {
-			verb = "has"
-		}
-	}
-	if len(lagging) > 0 {
-		r.Warnf("warning: keys can be missing from %s unless min.compaction.lag.ms was as long as now ever since --until; "+
-			"only kbroker's brokers can confirm that, and only to a user with DESCRIBE on the cluster", admin.AbridgePartitions(lagging))
-	}
-	if len(names) == 0 {
+	if len(withGaps) == 0 {
 		return nil
 	}
-	return fmt.Errorf("compaction %s passed --until in %s, %s", verb, admin.AbridgePartitions(names), consequence)
+	verb, advice := "may have", ""
+	var names []string
+	for _, tp := range withGaps {
+		names = append(names, tp.String())
+		switch suspicions[tp] {
+		case passed:
+			verb = "has"
+		case unlessLagHeld:
+			advice = ", if it was as long as now ever since --until; only kbroker's brokers can confirm that, to a user with DESCRIBE on the cluster"
+		}
+	}
+	return fmt.Errorf("compaction %s passed --until in %s, %s%s", verb, admin.AbridgePartitions(names), consequence, advice)
 }
 
 // suspicion says what a gap in a range means. Without one, compaction may have passed the range.

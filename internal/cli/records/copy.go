@@ -223,7 +223,7 @@ func (j *topicCopy) prepareTarget(ctx context.Context, a *admin.Client, source a
 func (j *topicCopy) compareRetention(ctx context.Context, a *admin.Client, ofSource map[string]string) error {
 	entries, err := a.Config(ctx, kmsg.ConfigResourceTypeTopic, j.target, append([]string{timestampTypeKey}, retentionKeys...)...)
 	if errors.Is(err, kerr.TopicAuthorizationFailed) {
-		j.keepsLess = true // The guard then warns of old records.
+		j.keepsLess = true // The guard then assumes the usual retention.
 		return nil
 	}
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/discard"
 )
 
-// usualRetention is the brokers' default. It decides whether a topic whose configs cannot be read is worth a warning.
+// usualRetention is the brokers' default. It is assumed for a topic whose configs cannot be read.
 const usualRetention = 7 * 24 * time.Hour
 
 // expiryGuard refuses the records that a topic's retention has already passed. The broker would acknowledge them, and delete them
@@ -25,8 +25,8 @@ type expiryGuard struct {
 	// configs is read for the first record that brings its own timestamp, so that ordinary lines cost no request.
 	configs func() (map[string]string, error)
 	// maxAge is the result of retentionOf, once known is set.
-	maxAge        int64
-	known, warned bool
+	maxAge int64
+	known  bool
 }
 
 func newExpiryGuard(ctx context.Context, w *topicWriter) *expiryGuard {
@@ -42,17 +42,30 @@ func (g *expiryGuard) check(rec *kgo.Record) error {
 		g.maxAge, g.known = retentionOf(configs), true
 	}
 	age := time.Since(rec.Timestamp)
-	if unreadable != nil && age > usualRetention && !g.warned {
-		g.warned = true
-		g.w.r.Warnf("warning: some records are more than a week old, and retention may delete them at once; the configs of %s cannot be read: %v",
-			g.w.topic, unreadable)
+	if unreadable != nil && age > usualRetention {
+		return fmt.Errorf("a record from %s may be deleted at once, because the usual retention is a week; give --allow-expiry if topic %s "+
+			"keeps it longer; its configs cannot be read: %w", rec.Timestamp.UTC().Format(time.RFC3339), g.w.topic, unreadable)
 	}
 	if age.Milliseconds() <= g.maxAge || configs[timestampTypeKey] == logAppendTime {
 		return nil
 	}
 	return fmt.Errorf("a record from %s may be deleted at once, because topic %s has %s; keep such records with "+
-		"'kbroker topic alter %[2]s -c retention.ms=-1', or give --allow-expiry, and send only what has not been written",
+		"'kbroker topic alter %[2]s -c retention.ms=-1', or give --allow-expiry",
 		rec.Timestamp.UTC().Format(time.RFC3339), g.w.topic, discard.Describe(discard.RetentionTimeKey, configs))
+}
+
+// checkAll reads a source to its end. It leaves input that cannot be parsed to the run that writes the records.
+func (g *expiryGuard) checkAll(ctx context.Context, source recordSource) error {
+	for ctx.Err() == nil {
+		var rec kgo.Record
+		if source.read(&rec) != nil || checkTimestamp(rec.Timestamp) != nil {
+			break
+		}
+		if err := g.check(&rec); err != nil {
+			return source.locate(err)
+		}
+	}
+	return ctx.Err()
 }
 
 // retentionOf returns the age in milliseconds beyond which a topic deletes a record.

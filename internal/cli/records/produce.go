@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -132,6 +133,26 @@ func (f *produceFlags) decorator() (func(*kgo.Record), error) {
 	}, nil
 }
 
+// ageCheck returns the check of each record's age. A file is checked as a whole before anything is written, so that the command can be
+// run again without repeating records. A pipe may never end, so its records are checked as they come.
+func (f *produceFlags) ageCheck(ctx context.Context, w *topicWriter, in io.Reader) (func(*kgo.Record) error, error) {
+	expiry := newExpiryGuard(ctx, w)
+	size, regular := regularSize(in)
+	file, _ := in.(*os.File)
+	if !regular || f.format == "value" || f.allowExpiry {
+		return expiry.check, nil
+	}
+	start, err := file.Seek(0, io.SeekCurrent)
+	if err != nil {
+		return nil, err
+	}
+	source, err := f.source(io.NewSectionReader(file, start, size-start), func(string, ...any) {}) // The second reading warns.
+	if err == nil {
+		err = expiry.checkAll(ctx, source)
+	}
+	return func(*kgo.Record) error { return nil }, err
+}
+
 // produce writes records until the input ends, a record fails or ctx ends.
 func (r *transfer) produce(ctx context.Context, f *produceFlags, topic string) error {
 	typed := output.IsTerminal(r.In) && len(f.files) == 0
@@ -157,8 +178,11 @@ func (r *transfer) produce(ctx context.Context, f *produceFlags, topic string) e
 		if typed {
 			_ = output.Say(r.Err, "one record per line; Ctrl-D ends") // a lost hint does not fail the command
 		}
-		expiry := newExpiryGuard(reading, w)
-		err := source.each(reading, func(rec *kgo.Record) error {
+		checkAge, err := f.ageCheck(reading, w, r.In)
+		if err != nil {
+			return err
+		}
+		err = source.each(reading, func(rec *kgo.Record) error {
 			decorate(rec)
 			if err := encode(rec); err != nil {
 				return err
@@ -169,7 +193,7 @@ func (r *transfer) produce(ctx context.Context, f *produceFlags, topic string) e
 			if err := checkTimestamp(rec.Timestamp); err != nil {
 				return err
 			}
-			return expiry.check(rec)
+			return checkAge(rec)
 		}, w.send)
 		switch {
 		case ctx.Err() == nil: // checked even at the end of the input, because Ctrl-C also ends the writer of a pipe

@@ -3,6 +3,8 @@ package operations
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -213,7 +215,7 @@ func TestTablesPastIsJudgedByItsOffsetsAndItsLag(t *testing.T) {
 
 		s.run(4, "copy hit a --until -1m", "compaction may have passed --until in hit-0")
 		s.runQuietly("copy unharmed b --until -1m")
-		s.run(0, "copy lagging c --until -1m", "keys can be missing from lagging-0 unless min.compaction.lag.ms was as long as now")
+		s.run(4, "copy lagging c --until -1m", "compaction may have passed --until in lagging-0", "DESCRIBE on the cluster")
 		s.requireValues("c", map[string]int{"good": tableKeys})
 	}, harness.WithAuthorizer, harness.OpenWithoutACLs, "log.cleaner.min.cleanable.ratio=1")
 }
@@ -282,8 +284,34 @@ func TestRecordsThatRetentionHasPassedAreNotLoaded(t *testing.T) {
 			s.requireValues(topic, map[string]int{"v": 10})
 		}
 		s.run(0, "acl create --allow-principal User:* --operation write --topic unreadable")
-		require.Equal(s, 1, strings.Count(s.run(0, "produce unreadable"+file, "wrote 10 records"), "retention may delete them"))
+		require.NotContains(s, s.run(1, "produce unreadable"+file, "its configs cannot be read", "--allow-expiry"), "wrote")
+		s.run(0, "produce unreadable --allow-expiry"+file, "wrote 10 records")
 	}, harness.WithAuthorizer, harness.OpenWithoutACLs)
+}
+
+func TestFileWithAnOldRecordIsRefusedAsAWhole(t *testing.T) {
+	withTables(t, func(s tableSite) {
+		s.run(0, "topic create saved -p 1 -c retention.ms=-1")
+		s.run(0, "topic create stream -p 1")
+		s.write("saved", placement.Java, 10, "new", 0)
+		s.write("saved", placement.Java, 10, "old", month)
+		path := filepath.Join(t.TempDir(), "saved.json")
+		require.NoError(s, os.WriteFile(path, []byte(s.run(0, "consume saved --until end --json")), 0o600))
+		load := func() (int, string) {
+			file, err := os.Open(path)
+			require.NoError(s, err)
+			defer file.Close()
+			return harness.Invocation{Dial: s.DialAsCommand, File: file}.Run(s.Context(), "produce stream -f json -b "+harness.HostOf(1))
+		}
+		code, refusal := load()
+		require.Equal(s, 1, code, refusal)
+		require.Contains(s, refusal, "line 11")
+		require.Empty(s, s.run(0, "consume stream --offset earliest --until end"))
+		s.Follow(refusal, "topic alter [^']+")
+		code, output := load()
+		require.Zero(s, code, output)
+		require.Contains(s, output, "wrote 20 records")
+	})
 }
 
 func TestTableIsNotCopiedIntoATopicThatDeletesIt(t *testing.T) {

@@ -3,8 +3,10 @@ package harness
 import (
 	"cmp"
 	"context"
+	"io"
 	"net"
 	"net/http"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -47,7 +49,9 @@ func (o *SharedOutput) Write(p []byte) (int, error) {
 type Invocation struct {
 	Dial  func(ctx context.Context, network, address string) (net.Conn, error)
 	Input string
-	env   command.Environment
+	// File replaces Input.
+	File *os.File
+	env  command.Environment
 	// disk has the files that Kafka's scripts read and format.
 	disk vfs.FS
 	// Access and Registry are for listeners that need more than a plain connection.
@@ -73,7 +77,10 @@ func (v Invocation) Run(ctx context.Context, line string) (code int, output stri
 			return nil, net.ErrClosed
 		}
 	}
-	in, out := strings.NewReader(v.Input), &SharedOutput{}
+	in, out := io.Reader(strings.NewReader(v.Input)), &SharedOutput{}
+	if v.File != nil {
+		in = v.File
+	}
 	if script, args, ok := names.Find(strings.Fields(line)); ok {
 		format := func(cfg *config.Config, b quorum.Bootstrap) error {
 			return node.FormatWith(node.Options{Config: cfg, FS: v.disk, Logger: zap.NewNop()}, b)

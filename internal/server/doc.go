@@ -17,7 +17,8 @@
 // Under TLS, another goroutine serves a large Produce in the reader's place.
 //
 // A connection holds at most pendingRequests unanswered requests of together pendingBytes, one frame read ahead, and one
-// answer to a request other than Produce. A frame has at most socket.request.max.bytes.
+// answer to a request other than Produce. A frame has at most socket.request.max.bytes. While writes without a producer id
+// stall, it holds fewer: see stalledRequests.
 //
 // Invariants (tests cite them):
 //

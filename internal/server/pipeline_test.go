@@ -3,6 +3,7 @@ package server
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"fmt"
 	"io"
 	"net"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/server/api"
+	"github.com/kbroker/kbroker/protocol/record"
 )
 
 func TestAnswersCarryTheRightHeader(t *testing.T) {
@@ -177,6 +179,40 @@ func TestPendingRequestsAreBounded(t *testing.T) {
 			synctest.Wait()
 		}
 	})
+}
+
+// Each request that is served during a stall is stored twice if the leader then fails, unless it has a producer id.
+func TestStalledWritesWithoutAProducerIDHoldBackTheNextOnes(t *testing.T) {
+	const requests = 100
+	for producer, want := range map[int64]int{-1: 6, 7: requests} {
+		synctest.Test(t, func(t *testing.T) {
+			f := start(t, nil)
+			var h held
+			f.service.serve = h.serve
+			c := f.pipes.dial(t, "10.0.0.1")
+			batch := make([]byte, record.HeaderSize)
+			batch[16] = 2 // the magic byte
+			binary.BigEndian.PutUint64(batch[43:], uint64(producer))
+			require.Equal(t, producer, record.Batch(batch).ProducerID())
+			go func() {
+				for i := range requests {
+					if _, err := c.Write(encode(int32(i), produceRequest(batch))); err != nil {
+						return
+					}
+					time.Sleep(9 * time.Millisecond)
+				}
+			}()
+			time.Sleep(2 * time.Second)
+			served, _ := h.counts()
+			require.Equal(t, want, served)
+			for i := range requests {
+				h.release(i)
+				corr, _ := readAnswer(t, c)
+				require.Equal(t, int32(i), corr)
+				time.Sleep(10 * time.Millisecond)
+			}
+		})
+	}
 }
 
 func TestPendingBytesAreBoundedButOneRequestAlwaysFits(t *testing.T) {

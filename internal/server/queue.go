@@ -16,6 +16,11 @@ const (
 	pendingRequests = 256
 	// pendingBytes bounds the frames of those requests. A larger request is admitted when it is alone.
 	pendingBytes = 32 << 20
+	// A producer without idempotence sends all its unanswered requests again if the leader changes, and those that were appended are
+	// then stored twice. So a connection with stalledRequests of them reads no more once the oldest has waited for stallTime. The count
+	// alone would make the ordinary load of librdkafka, which sends one request for each partition, several times as costly.
+	stalledRequests = 5
+	stallTime       = 50 * time.Millisecond
 )
 
 // pending is a request that is not answered yet, or whose answer is not sent yet.
@@ -33,6 +38,8 @@ type pending struct {
 	worked atomic.Int64
 	// intercepted means that reply was set before the request was queued, and the service never sees the request.
 	intercepted bool
+	// repeatable is set for a Produce whose retry would be stored again.
+	repeatable bool
 	// direct means that the goroutine that has answered holds the write token. Only that goroutine uses the field.
 	direct bool
 	// inOutbox is set before the request is answered, if the answer has records.
@@ -61,6 +68,7 @@ type queue struct {
 		head, tail *pending
 		requests   int
 		bytes      int
+		repeatable int
 		// blocking is the request that the next one has to wait for (server.S2).
 		blocking *pending
 		// writing is set while a goroutine holds the write token. reading is set from push until handled.
@@ -84,6 +92,9 @@ func wake(c chan struct{}) {
 func (q *queue) hasRoom(n int) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	if q.mu.repeatable >= stalledRequests && q.mu.head != nil && time.Since(q.mu.head.received) >= stallTime {
+		return false
+	}
 	return q.mu.requests == 0 || q.mu.requests < pendingRequests && q.mu.bytes+n <= pendingBytes
 }
 
@@ -138,6 +149,9 @@ func (q *queue) push(p *pending) bool {
 	q.mu.tail = p
 	q.mu.requests++
 	q.mu.bytes += p.size
+	if p.repeatable {
+		q.mu.repeatable++
+	}
 	if !p.overlaps() {
 		q.mu.blocking = p
 	}
@@ -197,6 +211,9 @@ func (q *queue) sent(ps []*pending) {
 	for _, p := range ps {
 		q.mu.requests--
 		q.mu.bytes -= p.size
+		if p.repeatable {
+			q.mu.repeatable--
+		}
 		if q.mu.blocking == p {
 			q.mu.blocking = nil
 		}

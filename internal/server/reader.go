@@ -164,6 +164,7 @@ func (c *conn) decode(p *pending, reserve func(*pending) error) error {
 	if p.request.Body, err = a.Decode(h.Version, h.Body); err != nil {
 		return refused("%w", err)
 	}
+	p.repeatable = api.IsRepeatable(p.request.Body)
 	return nil
 }
 

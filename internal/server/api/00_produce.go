@@ -35,7 +35,8 @@ func produceAPI() API {
 			"A write that is appended but not yet acknowledged when its leader resigns gets NOT_ENOUGH_REPLICAS_AFTER_APPEND instead of " +
 				"NOT_LEADER_OR_FOLLOWER, because the next leader may have it. Clients retry both.",
 			"Versions 0-2 are always advertised, as in Apache Kafka, because some clients check for them. Without legacy.clients.enable they get UNSUPPORTED_VERSION.",
-			"Pipelined requests are appended while an earlier acks=all request waits for followers. Responses keep their order.",
+			"Pipelined requests are appended while an earlier acks=all request waits for followers. Responses keep their order. " +
+				"Without a producer ID, that stops once five requests are unanswered and the oldest has waited for 50 ms.",
 		},
 		serve: (*Service).produce,
 	}
@@ -139,7 +140,7 @@ func (s *Service) refuseProduce(r *Request, q *kmsg.ProduceRequest) error {
 	if q.Version < produceMin && !s.servesLegacy() {
 		return kerr.UnsupportedVersion
 	}
-	if !hasTransactionalBatch(q) {
+	if !hasBatch(q, record.Batch.IsTransactional) {
 		return nil
 	}
 	if q.TransactionID == nil || !s.may(r, kmsg.ACLOperationWrite, kmsg.ACLResourceTypeTransactionalId, *q.TransactionID) {
@@ -148,13 +149,19 @@ func (s *Service) refuseProduce(r *Request, q *kmsg.ProduceRequest) error {
 	return nil
 }
 
-// hasTransactionalBatch checks the first batch of each partition. The broker refuses a second batch, and a batch that is
+// IsRepeatable reports whether a request has records that would be stored again if the client retried it.
+func IsRepeatable(req kmsg.Request) bool {
+	q, ok := req.(*kmsg.ProduceRequest)
+	return ok && q.Acks != 0 && !hasBatch(q, func(b record.Batch) bool { return b.ProducerID() >= 0 })
+}
+
+// hasBatch checks the first batch of each partition. The broker refuses a second batch, and a batch that is
 // shorter than a header.
-func hasTransactionalBatch(q *kmsg.ProduceRequest) bool {
+func hasBatch(q *kmsg.ProduceRequest, matches func(record.Batch) bool) bool {
 	for i := range q.Topics {
 		for j := range q.Topics[i].Partitions {
 			b := q.Topics[i].Partitions[j].Records
-			if len(b) >= record.HeaderSize && !record.IsMessageSet(b) && record.Batch(b).IsTransactional() {
+			if len(b) >= record.HeaderSize && !record.IsMessageSet(b) && matches(b) {
 				return true
 			}
 		}

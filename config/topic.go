@@ -205,6 +205,14 @@ func (c *Config) topicDefault(k *Key) Synonym {
 	return Synonym{Name: k.Name, Value: k.Default, Source: kmsg.ConfigSourceDefaultConfig}
 }
 
+// TopicDefault returns the value of a topic config for the topics that do not set it. It is empty for an unknown name.
+func (c *Config) TopicDefault(name string) string {
+	if k := topicKeys.byName[name]; k != nil {
+		return orEmpty(c.topicDefault(k).Value)
+	}
+	return ""
+}
+
 // convertUnit converts a trimmed value from the unit of one key to that of another. Negative numbers are sentinels and
 // stay as they are. So does text that is not a number, which the check of its own key reports.
 func convertUnit(from, to, text string) string {

@@ -124,6 +124,7 @@ type Broker struct {
 	filterMemory *readfilter.Memory
 	leaderCheck  *leadercheck.Checker
 	leaseWaits   leaseWaits
+	reports      reports
 	coordinators map[string]Coordinator
 	fetchers     *replication.Fetchers // nil without peers
 	// assigning is held while roles are read and passed to the fetchers, so that an older role never replaces a newer one.
@@ -155,6 +156,7 @@ func New(o Options) (*Broker, error) {
 	b.producers.share = o.Budget.Share(o.Config.Log.ProducerIDs, config.ProducerIDBytes, b.producers.count.Load)
 	b.work.added = loop.NewHint()
 	b.leaseWaits = leaseWaits{b: b, parked: loop.NewHint()}
+	b.reports.init(b)
 	b.syncs.strictest = noFlush
 	b.topicDefaults.Store(o.Config)
 	b.image.Store(metadata.Empty())
@@ -179,7 +181,7 @@ func New(o Options) (*Broker, error) {
 	b.registration = registration.New(registration.Options{
 		NodeID: o.NodeID, Controller: o.Controller, Config: b.Config, Logger: b.log, Loops: &b.loops, Dirs: o.Dirs,
 		ProbeDirs: b.store.ProbeDirs, MetadataOffset: func() int64 { return b.Image().Offset() },
-		LogEnd: b.logEnd, RecoveryProgress: b.store.RecoveryProgress, Accepted: o.Lease.HeartbeatAccepted,
+		LogEnd: b.logEnd, RecoveryProgress: b.store.RecoveryProgress, Accepted: o.Lease.HeartbeatAccepted, Report: b.reports.attach,
 	})
 	b.isr = isr.Options{Self: o.NodeID, SelfEpoch: b.Epoch, Cluster: members{b}, Lag: o.Config.Replication.LagTimeMax, Base: time.Now()}
 	b.isr.Barred, b.isr.Slow = members{b}.barred, members{b}.slow

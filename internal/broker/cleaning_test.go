@@ -14,6 +14,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
+	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
@@ -145,7 +146,7 @@ func TestADecidedTransactionIsCleanedWithoutAnotherWrite(t *testing.T) {
 // compaction.K9
 func TestAFollowerCompactsByItsDefaultOnlyIfTheLeaderDoes(t *testing.T) {
 	run(t, func(t *testing.T) {
-		c := newCluster(t, 2)
+		c := newClusterAt(t, metadata.LevelBrokerReports-1, 2) // From that level on, the brokers know each other's defaults.
 		leader, follower := c.nodes[1], c.nodes[2]
 		compactByDefault := func(broker string) {
 			req := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{

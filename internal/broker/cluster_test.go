@@ -158,7 +158,8 @@ func (c *cluster) close() {
 }
 
 func (c *cluster) load(id int32) *config.Config {
-	cfg, _, err := config.Load(config.Options{Overrides: append([]string{fmt.Sprintf("node.id=%d", id)}, c.config...)})
+	// The stories let a leader go on alone, unless they set another minimum.
+	cfg, _, err := config.Load(config.Options{Overrides: append([]string{fmt.Sprintf("node.id=%d", id), "min.insync.replicas=1"}, c.config...)})
 	require.NoError(c.t, err)
 	return cfg
 }

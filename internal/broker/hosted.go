@@ -20,6 +20,8 @@ type hostedTopic struct {
 	name    string
 	parts   atomic.Pointer[[]*replica] // indexed by partition; nil where this broker has no replica
 	traffic trafficSlot
+	// ackedEarly is set by a write with acks=1 or acks=0, and reset by the next heartbeat.
+	ackedEarly atomic.Bool
 }
 
 func (h *hostedTopic) all() []*replica { return *h.parts.Load() }

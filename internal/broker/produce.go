@@ -99,6 +99,9 @@ func (b *Broker) producePartition(ctx context.Context, op *produceOp, i int, req
 	r.noteWrite(req.Client, ap.end())
 	b.stats.countAppend(r.topic, ap.end()-ap.FirstOffset, len(p.Records))
 	res.BaseOffset, res.LogAppendTime, res.LogStartOffset = ap.FirstOffset, ap.LogAppendTime, ap.LogStartOffset
+	if req.Acks != -1 && !ap.Committed {
+		b.reports.noteEarlyAck(r)
+	}
 	switch {
 	case ap.Committed: // the only replica has it, and no sync is required
 	case req.Acks == -1: // mutant: early-ack

@@ -16,7 +16,8 @@ import (
 var errKafkaTier = errors.New("the topic uses the tiered storage of Apache Kafka, which kbroker cannot read")
 
 func (b *Broker) topicConfig(img *metadata.Image, topic string) (*config.Topic, error) {
-	cfg, err := b.topicDefaults.Load().StoredTopic(img.Config(metadata.ResourceTopic, topic))
+	defaults := b.topicDefaults.Load()
+	cfg, err := defaults.StoredTopic(settings.WithSharedRetention(defaults, img, topic))
 	if err == nil && cfg.Tier.Enabled {
 		if t := img.Topic(topic); t != nil && !t.Tiered() {
 			return nil, errKafkaTier
@@ -70,7 +71,7 @@ func (b *Broker) applyBrokerConfig(d *metadata.Delta) (changed bool) {
 
 // reconfigured returns the hosted topics whose settings may have changed.
 func (b *Broker) reconfigured(d *metadata.Delta, all bool) (hs []*hostedTopic) {
-	if all {
+	if all || settings.RetentionDefaultsChanged(d) {
 		return b.topics()
 	}
 	add := func(name string) {
@@ -84,7 +85,7 @@ func (b *Broker) reconfigured(d *metadata.Delta, all bool) (hs []*hostedTopic) {
 		}
 	}
 	for i := range d.Topics {
-		if t := &d.Topics[i]; t.New != nil && t.Old.Mirrored() != t.New.Mirrored() {
+		if t := &d.Topics[i]; t.New != nil && (t.Old.Mirrored() != t.New.Mirrored() || settings.ReplicasChanged(t)) {
 			add(t.New.Name)
 		}
 	}

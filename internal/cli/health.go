@@ -69,5 +69,10 @@ func showHealth(r *command.Remote, h *health.Report) error {
 	for _, f := range h.Findings {
 		tab.Row(f.Severity, f.Check, f.Message)
 	}
+	if len(h.SingleCopy) > 0 {
+		tab.Row("note", "partitions", fmt.Sprintf("a lost disk loses records of %s with a single copy: %s; "+
+			"kbroker reassign plan TOPIC --replication-factor 3 plans more",
+			output.Plural(len(h.SingleCopy), "topic"), admin.Abridge(h.SingleCopy)))
+	}
 	return tab.Flush()
 }

@@ -131,6 +131,7 @@ func (v *view) planTopic(t *kmsg.CreateTopicsRequestTopic, created []string, lim
 	if err != nil {
 		return nil, err
 	}
+	v.addDefaultMinISR(configs, len(assignment[0]))
 	if len(assignment) > 1 && v.isSchemasTopic(t.Topic) {
 		return nil, errSchemasTopic(kerr.InvalidPartitions, "must have one partition")
 	}
@@ -189,7 +190,10 @@ func (v *view) newTopicAssignment(t *kmsg.CreateTopicsRequestTopic) ([][]int32, 
 		partitions = int(v.cfg.Topics.Partitions)
 	}
 	if factor == -1 {
-		factor = int(v.cfg.Topics.ReplicationFactor)
+		if err := v.checkBrokersStarted(); err != nil {
+			return nil, err
+		}
+		factor = v.defaultFactor()
 	}
 	return v.place(partitions, v.initialFactor(t.Topic, factor))
 }

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"math"
+	"slices"
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -67,7 +68,26 @@ func (v *view) brokerHeartbeat(req *kmsg.BrokerHeartbeatRequest) decision {
 		resp.ErrorCode, _ = answerOf(err)
 		return decision{response: resp}
 	}
+	d.records = append(v.reportRecords(b, req), d.records...)
 	return d
+}
+
+// reportRecords stores what a broker reports about itself, if that has changed.
+func (v *view) reportRecords(b *metadata.Broker, req *kmsg.BrokerHeartbeatRequest) (records []metadata.Record) {
+	if v.img.Feature(metadata.FeatureKbrokerVersion) < metadata.LevelBrokerReports {
+		return nil
+	}
+	var defaults []metadata.TopicDefault
+	for _, d := range private.TopicDefaults(req) {
+		defaults = append(defaults, metadata.TopicDefault(d))
+	}
+	if len(defaults) > 0 && !slices.Equal(defaults, b.Defaults) {
+		records = append(records, &metadata.BrokerDefaultsRecord{ID: b.ID, Epoch: b.Epoch, Defaults: defaults})
+	}
+	if topics, ok := private.EarlyAcks(req); ok && !slices.Equal(topics, b.EarlyAcks) {
+		records = append(records, &metadata.BrokerEarlyAcksRecord{ID: b.ID, Epoch: b.Epoch, Topics: topics})
+	}
+	return records
 }
 
 // vouchesFor reports whether a broker is known to have applied its last eviction, which gives it its lease back (staleness.O7). Only a

@@ -97,7 +97,7 @@ func TestCreateTopicsMakesThem(t *testing.T) {
 	a := w.v.img.Topic("a")
 	require.Equal(t, a.ID, model.UUID(got.Topics[0].TopicID))
 	require.Equal(t, []any{int32(2), int16(3)}, []any{got.Topics[0].NumPartitions, got.Topics[0].ReplicationFactor})
-	require.Equal(t, map[string]string{"retention.ms": "2"}, w.v.img.Config(metadata.ResourceTopic, "a"), "the last value counts")
+	require.Equal(t, map[string]string{"retention.ms": "2", minISRKey: "2"}, w.v.img.Config(metadata.ResourceTopic, "a"), "the last value counts")
 	require.Len(t, a.Partitions, 2)
 	for _, p := range a.Partitions {
 		require.Len(t, p.Replicas, 3)

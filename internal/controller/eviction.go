@@ -68,7 +68,9 @@ func (v *view) evictNext() (decision, error) {
 		}
 		c := after.newPartitionChange(t, index)
 		c.isr = lists.Without(p.ISR, []int32{b.ID})
-		if p.Leader == model.NoLeader || !c.survives(suspects) {
+		// A silent leader may only be paused, and may have acknowledged records that no follower has.
+		mayLose := x.evidence == silence && p.Leader == b.ID && b.AcksEarly(t.ID)
+		if p.Leader == model.NoLeader || mayLose || !c.survives(suspects) {
 			kept++
 			return nil
 		}

@@ -171,6 +171,9 @@ func (w *world) create(name string, assignment ...[]int32) *metadata.Topic {
 	w.t.Helper()
 	r := ask[*kmsg.CreateTopicsResponse](w, createRequest(assigned(name, assignment...)))
 	require.Equal(w.t, answer{}, answer{r.Topics[0].ErrorCode, deref(r.Topics[0].ErrorMessage)})
+	if w.v.img.Config(metadata.ResourceTopic, name)[minISRKey] != "" { // The stories set their own, or use the cluster's.
+		w.apply(&metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.ResourceTopic, Name: name}, Key: minISRKey})
+	}
 	return w.v.img.Topic(name)
 }
 

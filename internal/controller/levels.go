@@ -22,6 +22,8 @@ type levelReport struct {
 	member model.MemberID
 	level  int16
 	at     time.Time
+	// broker is set if the member's node is a broker too.
+	broker bool
 }
 
 // raiseLevel returns the records that go with a higher kbroker.version. It refuses unless every member of the quorum can read them.

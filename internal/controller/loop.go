@@ -202,7 +202,7 @@ func (c *Controller) view(who Caller) *view {
 		img: l.img, cfg: l.effective, now: now, rng: c.opts.Rand, who: who, sessions: l.sessions, tokens: &l.tokens, log: c.log,
 		quotas: c.opts.Quotas, doubtfulClock: c.opts.ClockTrusted != nil && !c.opts.ClockTrusted(now),
 		doubtfulLeadership: !onlyVoter && proofAge > staleness.MaxProofAge(l.effective),
-		self:               self{staticVoters: c.opts.Voters, nodeID: c.opts.NodeID, onlyVoter: onlyVoter},
+		self:               self{staticVoters: c.opts.Voters, nodeID: c.opts.NodeID, onlyVoter: onlyVoter, voters: voters, reports: l.levels},
 	}
 }
 

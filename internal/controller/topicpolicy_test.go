@@ -80,7 +80,7 @@ func TestPolicyForNewTopics(t *testing.T) {
 		{"", topicRequest("x-repartition", 9, 1, "retention.ms", "-1")},
 		{"", topicRequest(model.GroupMetadataTopic, 50, 1)},
 		{"name.pattern", topicRequest("inexact", 1, 3)},
-		{"min.replication.factor", topicRequest("app.c", -1, -1)},
+		{"min.replication.factor", topicRequest("app.c", -1, 1)},
 		{"min.replication.factor", assigned("app.c", []int32{1, 2})},
 		{"max.partitions", topicRequest("app.c", 5, 3)},
 		{"max.partitions", assigned("app.c", all, all, all, all, all)},

@@ -50,6 +50,9 @@ type self struct {
 	nodeID int32
 	// onlyVoter is set when this node is the whole metadata quorum.
 	onlyVoter bool
+	// voters has the node ids of the quorum, and reports what its members have told this controller.
+	voters  []int32
+	reports map[model.MemberID]levelReport
 	// staticVoters are the members of a static quorum, which the image does not list.
 	staticVoters []*metadata.Controller
 }

@@ -135,7 +135,11 @@ func (b *Builder) applyToBroker(r Record) error {
 	case *BrokerImpairedRecord:
 		return b.impairBroker(r)
 	case *BrokerDemotedRecord:
-		return b.demoteBroker(r)
+		return b.updateBroker(r.ID, r.Epoch, func(br *Broker) { br.Demoted = r.Demoted })
+	case *BrokerDefaultsRecord:
+		return b.updateBroker(r.ID, r.Epoch, func(br *Broker) { br.Defaults = r.Defaults })
+	case *BrokerEarlyAcksRecord:
+		return b.updateBroker(r.ID, r.Epoch, func(br *Broker) { br.EarlyAcks = r.Topics })
 	case *UnregisterBrokerRecord:
 		return b.unregisterBroker(r)
 	default:
@@ -241,7 +245,7 @@ func (b *Builder) registerBroker(r *RegisterBrokerRecord) error {
 		delete(b.next.departed, r.ID)
 	}
 	if known {
-		br.Demoted = b.next.brokers[i].Demoted
+		br.Demoted, br.Defaults = b.next.brokers[i].Demoted, b.next.brokers[i].Defaults
 		b.next.brokers[i] = br
 	} else {
 		b.next.brokers = slices.Insert(b.next.brokers, i, br)

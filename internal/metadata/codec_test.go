@@ -121,6 +121,8 @@ func everyRecord() []Record {
 			erased.Request{ID: id(3), Ranges: []erased.Range{{First: 5, Last: 5}, {First: 41, Last: 45, Epoch: 7}}}),
 		&DropErasedRecord{ID: model.PartitionID{Topic: id(1), Partition: 2}, Floor: erased.Floor{Below: 6, Epoch: 7}},
 		&QueuedMoveRecord{ID: model.PartitionID{Topic: id(1), Partition: 2}, Target: []int32{4, 2, 3}},
+		&BrokerDefaultsRecord{ID: 1, Epoch: 5, Defaults: []TopicDefault{{"retention.ms", "-1"}}},
+		&BrokerEarlyAcksRecord{ID: 1, Epoch: 5, Topics: []model.UUID{id(1), id(2)}},
 	}
 }
 

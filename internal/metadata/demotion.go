@@ -19,18 +19,6 @@ func (r *BrokerDemotedRecord) code(c *coder) {
 	c.boolean(&r.Demoted)
 }
 
-func (b *Builder) demoteBroker(r *BrokerDemotedRecord) error {
-	i, err := b.registered(r.ID, r.Epoch)
-	if err != nil {
-		return err
-	}
-	b.editBrokers(r.ID)
-	br := *b.next.brokers[i]
-	br.Demoted = r.Demoted
-	b.next.brokers[i] = &br
-	return nil
-}
-
 // Demoted reports whether a node is a demoted broker.
 func (img *Image) Demoted(node int32) bool {
 	b := img.Broker(node)

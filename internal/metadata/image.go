@@ -297,6 +297,9 @@ func (img *Image) yieldCluster(yield func(Record) bool) bool {
 		if b.Demoted && !yield(&BrokerDemotedRecord{ID: b.ID, Epoch: b.Epoch, Demoted: true}) {
 			return false
 		}
+		if !b.yieldReports(yield) {
+			return false
+		}
 		if _, gone := img.departed[b.ID]; gone && !yield(&UnregisterBrokerRecord{ID: b.ID, Epoch: b.Epoch}) {
 			return false
 		}

@@ -84,6 +84,8 @@ const (
 	LevelDemotion int16 = 7
 	// LevelRemovalRequests adds to a permit the offsets below which clients have asked for the removal of tombstones.
 	LevelRemovalRequests int16 = 9
+	// LevelBrokerReports adds to a broker's registration its defaults for retention, and the topics that it acknowledges early.
+	LevelBrokerReports int16 = 9
 	// LatestLevel is the highest level that this binary supports.
 	LatestLevel int16 = 9
 )

@@ -187,6 +187,10 @@ func newRecord(k recordKind) Record {
 		return &QueuedMoveRecord{}
 	case kindBrokerDemoted:
 		return &BrokerDemotedRecord{}
+	case kindBrokerDefaults:
+		return &BrokerDefaultsRecord{}
+	case kindBrokerEarlyAcks:
+		return &BrokerEarlyAcksRecord{}
 	case kindUnregisterBroker:
 		return &UnregisterBrokerRecord{}
 	case kindTopic:

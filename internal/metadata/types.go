@@ -184,6 +184,10 @@ type Broker struct {
 	Impairments []model.Impairment
 	// Demoted is set by an operator, and passes to the next registration. The broker then leads only where no other one can.
 	Demoted bool
+	// Defaults are those of the broker's file that decide what is deleted. They pass to the next registration, until that reports its own.
+	Defaults []TopicDefault
+	// EarlyAcks has the topics to which the broker has lately taken writes with acks=1 or acks=0. The zero id stands for all topics.
+	EarlyAcks []model.UUID
 }
 
 // Listener returns the endpoint of that name; ok is false when the broker has none.

@@ -15,6 +15,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/operation"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/metadata/mirrorapi"
+	"github.com/kbroker/kbroker/internal/metadata/settings"
 	"github.com/kbroker/kbroker/internal/mirror/plan"
 	"github.com/kbroker/kbroker/internal/mirror/survey"
 	"github.com/kbroker/kbroker/internal/mirror/syncer"
@@ -254,7 +255,8 @@ func (c *creation) describeSource(ctx context.Context) {
 		c.notef("a transaction is open in %s, and nothing after it is copied until it ends; %s",
 			mirrorapi.Some(open), mirrorapi.OpenTransactionAdvice)
 	}
-	c.report.Size = estimate(ctx, c.source, c.snapshot, c.local.Mirror.Settings, c.adoptedEnds(), c.cluster.Config())
+	replicas := settings.DefaultReplicas(c.cluster.Config(), c.local.Image)
+	c.report.Size = estimate(ctx, c.source, c.snapshot, c.local.Mirror.Settings, c.adoptedEnds(), replicas)
 	if c.local.Mirror.Settings.StartFrom != metadata.StartEarliest {
 		c.notef("start.from leaves the older records of topics without compaction out; compacted topics are copied whole")
 	}

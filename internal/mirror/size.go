@@ -5,10 +5,10 @@ import (
 	"math"
 	"time"
 
-	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/metadata/mirrorapi"
+	"github.com/kbroker/kbroker/internal/metadata/settings"
 	"github.com/kbroker/kbroker/internal/mirror/plan"
 	"github.com/kbroker/kbroker/internal/mirror/survey"
 )
@@ -20,10 +20,10 @@ const additionTime = 8 * time.Second
 // estimate measures the first copy of a snapshot's topics. It leaves the free space to the command, which can ask all brokers for it.
 func estimate(
 	ctx context.Context, source *survey.Client, snapshot *plan.Snapshot, settings *metadata.MirrorSettings, adoptedEnds map[string][]int64,
-	cfg *config.Config,
+	replicas int,
 ) *mirrorapi.Size {
 	size := &mirrorapi.Size{
-		Replicas: int(cfg.Topics.ReplicationFactor), FreeBytes: mirrorapi.Unknown,
+		Replicas: replicas, FreeBytes: mirrorapi.Unknown,
 		BytesPerSecond: settings.BytesPerSecond, Seconds: mirrorapi.Unknown,
 	}
 	fetched := source.Estimate(ctx, snapshot, settings.StartFrom, adoptedEnds, size)
@@ -55,5 +55,6 @@ func (s *Service) measureAddition(ctx context.Context, m *metadata.Mirror, next 
 	if err != nil {
 		return nil, nil, err
 	}
-	return lists.SortedKeys(snapshot.Topics), estimate(ctx, source, snapshot, altered.Settings, nil, s.cluster.Config()), nil
+	replicas := settings.DefaultReplicas(s.cluster.Config(), img)
+	return lists.SortedKeys(snapshot.Topics), estimate(ctx, source, snapshot, altered.Settings, nil, replicas), nil
 }

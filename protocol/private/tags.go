@@ -65,3 +65,16 @@ func SetSupportedLevel(r *kmsg.UpdateRaftVoterRequest, level int16) {
 func SupportedLevel(r *kmsg.UpdateRaftVoterRequest) int16 {
 	return tagReader(&r.UnknownTags, levelTag).Int16()
 }
+
+// brokerRoleTag, of an UpdateRaftVoter request, is present if the controller's node is a broker too.
+const brokerRoleTag = 0x6b64
+
+// SetBrokerRole adds that the sender's node is a broker too.
+func SetBrokerRole(r *kmsg.UpdateRaftVoterRequest) {
+	r.UnknownTags.Set(brokerRoleTag, kbin.AppendBool(nil, true))
+}
+
+// HasBrokerRole returns what SetBrokerRole has added.
+func HasBrokerRole(r *kmsg.UpdateRaftVoterRequest) bool {
+	return tagReader(&r.UnknownTags, brokerRoleTag).Bool()
+}

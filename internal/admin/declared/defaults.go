@@ -103,7 +103,8 @@ type Override struct {
 // undeclared returns the sorted keys of the overrides that the file does not have for a topic.
 func undeclared(t topic, existing *existingTopic) []string {
 	return slices.DeleteFunc(lists.SortedKeys(existing.overrides), func(key string) bool {
-		return belongsToOperation(key) || slices.ContainsFunc(t.configs, func(s setting) bool { return s.key == key })
+		fromCluster := key == "min.insync.replicas" && existing.overrides[key] == "2" && existing.replicas >= 3 // New topics get it.
+		return fromCluster || belongsToOperation(key) || slices.ContainsFunc(t.configs, func(s setting) bool { return s.key == key })
 	})
 }
 

@@ -21,9 +21,10 @@ var config = []entry{
 		Page: "internals/journal.md#transactions-and-offsets",
 	},
 	{
-		Code:    "retention-defaults-differ",
-		Meaning: "The brokers have different defaults for retention, so a change of leader can delete data.",
-		Remedy:  "Give all brokers the same value.",
+		Code: "retention-defaults-differ",
+		Meaning: "The brokers have different defaults for retention. A topic keeps whatever one of its brokers would keep, so disks can fill. " +
+			"For the offsets of groups, and below `kbroker.version` 9, the leader's value applies.",
+		Remedy: "Give all brokers the same value.",
 	},
 	{
 		Code:    "protection-not-applied",

@@ -49,6 +49,9 @@ type Report struct {
 	UnderReplicated []string  `json:"underReplicated"`
 	Moving          int       `json:"moving"`
 	Findings        []Finding `json:"findings"`
+	// SingleCopy names the topics with a partition that has one replica, if the cluster has three brokers or more. That may be
+	// intended, so it is no finding.
+	SingleCopy []string `json:"singleCopy"`
 	// Quorum and Placements are what the verdict rests on. Quorum is nil if it could not be described.
 	Quorum     *admin.Quorum     `json:"-"`
 	Placements []admin.Placement `json:"-"`
@@ -149,7 +152,7 @@ func (f *healthFacts) judge() *Report {
 	h := &Report{
 		Healthy: true, ClusterID: f.cluster.ID, Controller: model.NoLeader, Voters: []int32{}, Brokers: f.cluster.Brokers,
 		Partitions: len(f.cluster.Partitions), Moving: len(f.moving), Placements: f.cluster.Partitions, moves: f.moving,
-		Offline: []string{}, UnderMinISR: []string{}, UnderReplicated: []string{}, Findings: []Finding{},
+		Offline: []string{}, UnderMinISR: []string{}, UnderReplicated: []string{}, Findings: []Finding{}, SingleCopy: singleCopyTopics(f.cluster),
 	}
 	h.checkQuorum(f.quorum, f.quorumErr, f.runningControllers)
 	h.checkBrokers(f.runningBrokers)
@@ -162,6 +165,20 @@ func (f *healthFacts) judge() *Report {
 	lists.SortStableFunc(h.Findings, causesFirst)
 	h.putAddressesFirst()
 	return h
+}
+
+func singleCopyTopics(cluster *admin.Cluster) []string {
+	topics := []string{}
+	if len(cluster.Brokers) < 3 {
+		return topics
+	}
+	for _, p := range cluster.Partitions {
+		if len(p.Replicas) == 1 {
+			topics = append(topics, p.Topic)
+		}
+	}
+	lists.Sort(topics)
+	return slices.Compact(topics)
 }
 
 // putAddressesFirst handles a cluster that has answered at its bootstrap address, but at no address that it advertises. Every other

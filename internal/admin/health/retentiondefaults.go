@@ -13,7 +13,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/lists"
 )
 
-// retentionKeys are the properties of a broker that decide what is deleted from the partitions that it leads.
+// retentionKeys are the properties of a broker that decide what is deleted.
 var retentionKeys = []string{
 	"log.retention.ms", "log.retention.bytes", "log.cleanup.policy", "log.cleaner.delete.retention.ms",
 	"log.cleaner.min.compaction.lag.ms", "offsets.retention.minutes",
@@ -54,8 +54,7 @@ func compareRetention(brokers kadm.ResourceConfigs) (findings []Finding) {
 			groups = append(groups, fmt.Sprintf("%s on %v", value, byValue[value]))
 		}
 		findings = append(findings, Finding{Code: "retention-defaults-differ", Severity: SeverityWarning, Check: "config",
-			Message: fmt.Sprintf("the brokers differ in %s (%s), so a change "+
-				"of leader can delete data; give all of them the same value", key, strings.Join(groups, ", "))})
+			Message: fmt.Sprintf("the brokers differ in %s (%s); give all of them the same value", key, strings.Join(groups, ", "))})
 	}
 	return findings
 }

@@ -44,6 +44,8 @@ type Options struct {
 	// Accepted gets the time at which an accepted heartbeat was sent. It is confirmed if the answer says that the broker serves and knows
 	// of its last eviction. Accepted must not block, and may be nil.
 	Accepted func(sent time.Time, confirmed bool)
+	// Report adds to a heartbeat what the broker reports about itself. It must not block, and may be nil.
+	Report func(*kmsg.BrokerHeartbeatRequest)
 }
 
 // Client talks to the controller for one broker process. It is safe for concurrent use.

@@ -130,6 +130,9 @@ func (c *Client) heartbeat(ctx context.Context) (*kmsg.BrokerHeartbeatResponse, 
 	if report := c.tierReport.Load(); report != nil {
 		private.SetTierReport(req, (*report)())
 	}
+	if c.o.Report != nil {
+		c.o.Report(req)
+	}
 	for _, d := range c.o.Dirs {
 		if d.Err() != nil && !d.ID().IsZero() {
 			req.OfflineLogDirs = append(req.OfflineLogDirs, d.ID())

@@ -172,6 +172,9 @@ func (m *Member) announce(ctx context.Context) error {
 	req.KRaftVersionFeature.MaxSupportedVersion = 1
 	private.SetMember(req, m.self.Member)
 	private.SetSupportedLevel(req, metadata.LatestLevel)
+	if m.o.Config.Node.Broker {
+		private.SetBrokerRole(req)
+	}
 	return m.ask(ctx, req)
 }
 

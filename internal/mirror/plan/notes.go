@@ -7,6 +7,7 @@ import (
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/metadata/mirrorapi"
+	"github.com/kbroker/kbroker/internal/metadata/settings"
 )
 
 const entrySyntax = "Each entry is a regular expression for a whole name, so a prefix is written as shop.* and not as shop*"
@@ -33,8 +34,8 @@ func NotCopied(s *Snapshot, l Local, cfg *config.Config) (notes []string) {
 		if l.Image.Topic(name) != nil {
 			continue
 		}
-		overrides, settings, _ := configs.Overrides(s.Topics[name].Configs)
-		for _, setting := range settings {
+		overrides, left, _ := configs.Overrides(s.Topics[name].Configs)
+		for _, setting := range left {
 			key, _, _ := strings.Cut(setting, "=")
 			dropped[key] = append(dropped[key], name)
 		}
@@ -49,7 +50,7 @@ func NotCopied(s *Snapshot, l Local, cfg *config.Config) (notes []string) {
 	if len(untiered) > 0 {
 		notes = append(notes, "compacted topics cannot be tiered before their promotion: "+mirrorapi.Some(untiered))
 	}
-	if own := int(cfg.Topics.ReplicationFactor); own < replicas {
+	if own := settings.DefaultReplicas(cfg, l.Image); own < replicas {
 		notes = append(notes, fmt.Sprintf("the topics get this cluster's default.replication.factor of %d, but have up to %d replicas in the source",
 			own, replicas))
 	}

@@ -52,7 +52,10 @@ func NewTopic(cfg *config.Config, name string) kmsg.CreateTopicsRequestTopic {
 		set("min.insync.replicas", strconv.Itoa(int(cfg.ShareCoordinator.MinISR)))
 		segments(cfg.ShareCoordinator.SegmentBytes)
 	default:
-		t.NumPartitions, t.ReplicationFactor = cfg.Topics.Partitions, int16(min(cfg.Topics.ReplicationFactor, 1<<15-1))
+		t.NumPartitions, t.ReplicationFactor = cfg.Topics.Partitions, -1
+		if cfg.IsGiven("default.replication.factor") {
+			t.ReplicationFactor = int16(min(cfg.Topics.ReplicationFactor, 1<<15-1))
+		}
 	}
 	return t
 }

@@ -84,7 +84,7 @@ func TestAFillSurvivesTheCrashOfAllReplicas(t *testing.T) {
 }
 
 func TestAnUncleanLeaderFetchesTheLostTailAgain(t *testing.T) {
-	withPair(t, side{}, side{nodes: 3}, func(p *pair) {
+	withPair(t, side{}, side{nodes: 3, settings: []string{"min.insync.replicas=1"}}, func(p *pair) {
 		p.fillWithAbort()
 		p.mirror()
 		p.target.Reorder(1, 2)

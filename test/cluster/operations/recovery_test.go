@@ -114,6 +114,7 @@ func TestRecoveryFromOneSurvivor(t *testing.T) {
 		require.NoError(t, err)
 		require.Regexp(t, `All records, unless one of brokers \[2\] is recovered with them: single-\d`, explanation)
 		s.RecoverAll() // the command can be repeated
+		s.SetTopicConfigs("t", "min.insync.replicas=1")
 		expect(s, "t", 30)
 		s.Produce("t", 3)
 

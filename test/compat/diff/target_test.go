@@ -38,8 +38,9 @@ type target interface {
 // common holds the settings of every cluster. Retention is off because the batches in scripts have old timestamps.
 var common = map[string]string{"log.retention.ms": "-1"}
 
-func with(settings map[string]string) map[string]string {
-	all := maps.Clone(common)
+func with(nodes int, settings map[string]string) map[string]string {
+	all := kafka.Defaults(nodes)
+	maps.Copy(all, common)
 	maps.Copy(all, settings)
 	return all
 }
@@ -51,7 +52,7 @@ type processes struct{ *kafka.Cluster }
 const heap = 256
 
 func startProcesses(ctx context.Context, w *kafka.Workspace, software kafka.Software, version string, nodes int, settings map[string]string) (target, error) {
-	o := kafka.Options{Software: software, Version: version, Nodes: nodes, Config: with(settings), Heap: heap}
+	o := kafka.Options{Software: software, Version: version, Nodes: nodes, Config: with(nodes, settings), Heap: heap}
 	if isSecured(settings) {
 		o.Listeners = []string{"PLAINTEXT", securedListener}
 	}
@@ -132,7 +133,7 @@ func (t *inMemory) optionsOf(id, count int, settings map[string]string) func() (
 	for i := range count {
 		voters = append(voters, fmt.Sprintf("%d@%s", i+1, memoryController(i+1)))
 	}
-	p := with(map[string]string{
+	p := with(count, map[string]string{
 		"node.id": strconv.Itoa(id), "process.roles": "broker,controller", "controller.quorum.voters": strings.Join(voters, ","),
 		"listeners": "PLAINTEXT://" + memoryAddr(id) + ",CONTROLLER://" + memoryController(id), "controller.listener.names": "CONTROLLER",
 		"log.dirs": memoryDir(id), "http.listener": "",

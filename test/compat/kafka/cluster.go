@@ -353,3 +353,12 @@ func (c *Cluster) Close() error {
 
 // startLimit bounds a node's start. Java needs ten seconds on an idle machine.
 const startLimit = 4 * time.Minute
+
+// Defaults returns those defaults of Apache Kafka that kbroker leaves in a cluster of that size unless they are written down. Tests that
+// were written for Kafka rely on them.
+func Defaults(nodes int) map[string]string {
+	if nodes < 3 {
+		return map[string]string{}
+	}
+	return map[string]string{"default.replication.factor": "1", "min.insync.replicas": "1"}
+}

@@ -146,7 +146,7 @@ func (r *round) attempt(ctx context.Context, v *verdict, only []string) ([]resul
 // prepare starts the client's cluster and selects the cases to leave out.
 func (r *round) prepare(ctx context.Context, c client, log io.Writer) (*job, error) {
 	o := r.options
-	o.Config, o.Nodes = map[string]string{}, c.Nodes
+	o.Config, o.Nodes = kafka.Defaults(c.Nodes), c.Nodes
 	maps.Copy(o.Config, c.Config)
 	if wants := runners[c.Runner].wants; wants != nil {
 		if err := wants(&o); err != nil {

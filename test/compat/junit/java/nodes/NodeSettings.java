@@ -67,6 +67,11 @@ final class NodeSettings {
         if (given.logDirs().isEmpty()) {
             values.put("log.dirs", given.metadataDir());
         }
+        // The tests rely on Kafka's defaults, which kbroker leaves on three brokers unless the controllers have them written down.
+        if (given.hasRole("controller")) {
+            values.putIfAbsent("default.replication.factor", "1");
+            values.putIfAbsent("min.insync.replicas", "1");
+        }
         // A test that turns off the share persister has no topic for share state, so it does not fit that to its one broker.
         if (values.getOrDefault("group.share.persister.class.name", "default").matches("|.*NoOp.*")) {
             for (String key : List.of("replication.factor", "min.isr", "num.partitions")) {

@@ -20,7 +20,7 @@ func TestRemediesForCompaction(t *testing.T) {
 		"named groups":       holdTombstonesForGroups,
 		"an absent replica":  stopWaitingForAReplica,
 		"a rebuilt replica":  removeTheOldLogOfARebuiltReplica,
-		"differing defaults": setThePolicyOfTheTopic,
+		"differing defaults": agreeOnThePolicy,
 	})
 }
 
@@ -204,17 +204,18 @@ func removeTheOldLogOfARebuiltReplica(s *harness.Story) {
 	s.ExpectHealthyWithout("replicas-rebuilt", "stray-directories")
 }
 
-func setThePolicyOfTheTopic(s *harness.Story) {
+func agreeOnThePolicy(s *harness.Story) {
 	n := s.Nodes[4]
 	s.MustRun("reassign start plain:0=1,2,4")
 	s.SetTopicConfigs("plain", "max.compaction.lag.ms=1000")
 	require.NoError(s, n.Stop())
 	require.NoError(s, n.Start("log.cleanup.policy=compact"))
 	s.AppendRecords("plain", "a=1", "a=2")
-	s.AwaitFinding("compaction-failing", "cleanup.policy")
-	s.SetTopicConfigs("plain", "cleanup.policy=delete")
-	s.SetTopicConfigs("events", "cleanup.policy=delete")
-	time.Sleep(5 * time.Second)
+	time.Sleep(time.Minute)
+	s.ExpectFinding(0, "retention-defaults-differ", "log.cleanup.policy")
 	s.ExpectHealthyWithout("compaction-failing")
+	n.Restart()
+	s.MustRun("health --wait 1m")
+	s.ExpectHealthyWithout("retention-defaults-differ", "compaction-failing")
 	require.Equal(s, []string{"0 a=1", "1 a=2"}, s.Serves(n, "plain", kgo.ReadCommitted()).Records)
 }

@@ -103,6 +103,9 @@ func (b *Broker) producePartition(ctx context.Context, op *produceOp, i int, req
 	if ap.syncDue && req.Acks != -1 {
 		r.early.note(ap.end())
 	}
+	if req.Acks != -1 && !ap.Committed {
+		b.reports.noteEarlyAck(r)
+	}
 	switch {
 	case ap.Committed: // the only replica has it, and no sync is required
 	case req.Acks == -1: // mutant: early-ack

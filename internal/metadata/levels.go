@@ -86,6 +86,8 @@ const (
 	LevelRemovalRequests int16 = 9
 	// LevelSyncedByDefault syncs every record unless somebody has opted out, and lets the journal use its second format.
 	LevelSyncedByDefault int16 = 9
+	// LevelBrokerReports adds to a broker's registration its defaults for retention, and the topics that it acknowledges early.
+	LevelBrokerReports int16 = 9
 	// LatestLevel is the highest level that this binary supports.
 	LatestLevel int16 = 9
 )

@@ -100,10 +100,10 @@ func (b *Broker) producePartition(ctx context.Context, op *produceOp, i int, req
 	b.stats.countAppend(r.topic, ap.end()-ap.FirstOffset, len(p.Records))
 	res.BaseOffset, res.LogAppendTime, res.LogStartOffset = ap.FirstOffset, ap.LogAppendTime, ap.LogStartOffset
 	awaitsSync := ap.syncDue && (acksOneWaits(r.log()) || record.Batch(records).IsTransactional())
-	if ap.syncDue && req.Acks != -1 {
+	if req.Acks != -1 && ap.syncDue {
 		r.early.note(ap.end())
 	}
-	if req.Acks != -1 && !ap.Committed {
+	if req.Acks != -1 && len(r.partitionState().Replicas) > 1 {
 		b.reports.noteEarlyAck(r)
 	}
 	switch {

@@ -38,6 +38,8 @@ func TestHealthNamesThePriceOfALooseFlushInterval(t *testing.T) {
 	harness.Operate(t, 1, func(_ *testing.T, c *harness.Cluster) {
 		c.Bootstrap = harness.HostOf(1)
 		c.ExpectCommand(0, "config alter broker default --set log.flush.interval.ms=1000")
+		c.ExpectHealthyWithout("flush-interval-costly") // It costs nothing where every write is synced.
+		c.ExpectCommand(0, "config alter broker default --set "+harness.Unsynced)
 		message := c.ExpectFinding(0, "flush-interval-costly", "log.flush.interval.ms=1000", "times the flushes")
 		c.Follow(message, `config alter [^']+`)
 		c.ExpectHealthyWithout("flush-interval-costly")

@@ -81,5 +81,5 @@ func TestBesideASyncedTopicAllTransactionsSurviveAPowerFailure(t *testing.T) {
 		require.Equal(t, []string{"0 open=v", "1 COMMIT", "2 inner=v", "3 COMMIT"}, c.CommittedRecords("synced"))
 		require.EqualValues(t, 1, c.Running()[0].Total("kbroker_topic_syncs_coordinators"))
 		require.Positive(t, c.Running()[0].Total("kbroker_journal_bypasses_total"))
-	})
+	}, harness.Unsynced)
 }

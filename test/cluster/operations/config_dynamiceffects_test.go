@@ -245,6 +245,7 @@ func recoversOneByOne(r *effectRig) bool { return recoversInTurn(r, harness.Nois
 
 // recoversInTurn needs a restart, as in Kafka: only a start recovers logs.
 func recoversInTurn(r *effectRig, value string) bool {
+	r.SetTopicConfigs("t", "flush.messages="+harness.KafkasFlushDefault) // A replay of the journal would open the logs too.
 	for r.partition = range int32(2) {
 		r.put("k=" + value)
 	}

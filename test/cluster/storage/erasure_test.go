@@ -68,7 +68,8 @@ func withMarkedValue(t *testing.T, test func(c *harness.Cluster), settings ...st
 		c.CreateCompacted(2, 3)
 		c.SetTopicConfigs("t", "max.compaction.lag.ms=10000")
 		c.PutAndWait(time.Second, "alice="+harness.MarkedValue)
-		require.Len(c, c.PlacesOfMarked(), 2)
+		inJournal := func(place string) bool { return strings.HasSuffix(place, ".wal") }
+		require.Len(c, slices.DeleteFunc(c.PlacesOfMarked(), inJournal), 2)
 		test(c)
 	})
 }

@@ -106,7 +106,7 @@ func TestErasureWaitsForARunningUploadOfDeletedRecords(t *testing.T) {
 		moveLogStartTo(c, -1)
 		requireNoErasureFor(c, 9*time.Second, "keeps the replaced file /data/t-0/00000000000000000000.log open") // The upload reads it.
 		awaitErasure(c, time.Minute)
-	}, "log.retention.check.interval.ms=1000")
+	}, "log.retention.check.interval.ms=1000", harness.Unsynced) // The journal would keep the value for as long as the upload.
 }
 
 func TestErasureTimeIsWithdrawnForAnUploadThatArrivesAfterTheWait(t *testing.T) {

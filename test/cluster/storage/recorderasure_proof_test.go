@@ -295,7 +295,7 @@ func TestDroppedEntriesStillCoverARevertedDisk(t *testing.T) {
 
 func TestOnlyAProvenRecordReceiptIsAudited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := harness.NewWorld(t, "audit.log.level=changes")
+		w := harness.NewWorld(t, "audit.log.level=changes", harness.Unsynced) // No journal is in the way.
 		w.Start()
 		defer w.Stop()
 		w.Create("t", 1, nil)

@@ -14,8 +14,9 @@ const (
 	Unsynced             = "9223372036854775807"
 )
 
-// GivenFlushMessages returns the values that somebody has set for FlushMessagesDefault, with the id of a broker that has each.
-func (c *Client) GivenFlushMessages(ctx context.Context) (map[string]int32, error) {
+// FlushMessagesOfBrokers returns the brokers' values of FlushMessagesDefault, with the id of a broker that has each. The value is empty
+// for a broker on which nobody has set it.
+func (c *Client) FlushMessagesOfBrokers(ctx context.Context) (map[string]int32, error) {
 	brokers, err := c.Kadm.ListBrokers(ctx)
 	if err != nil {
 		return nil, err
@@ -27,9 +28,10 @@ func (c *Client) GivenFlushMessages(ctx context.Context) (map[string]int32, erro
 			return nil, fmt.Errorf("%s cannot be read: %w", FlushMessagesDefault, err)
 		}
 		for _, e := range entries {
-			if e.Source != kmsg.ConfigSourceDefaultConfig {
-				given[OrEmpty(e.Value)] = b.NodeID
+			if e.Source == kmsg.ConfigSourceDefaultConfig {
+				e.Value = nil
 			}
+			given[OrEmpty(e.Value)] = b.NodeID
 		}
 	}
 	return given, nil

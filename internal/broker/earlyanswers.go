@@ -41,8 +41,9 @@ func (w *commitWaits) add(b *Broker, topic string, partition int32) {
 	if end <= offsets.HighWatermark {
 		return
 	}
-	if end <= r.log().Durability().End() || !r.SyncDue() { // The sync has just ended, or the ISR is too small to commit anything.
-		r.advanceHighWatermark(nil)
+	// The sync may just have ended, and this request must not overtake the commit that follows it.
+	defer r.advanceHighWatermark(nil)
+	if !r.SyncDue() {
 		return
 	}
 	if w.ended == nil {

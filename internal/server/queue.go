@@ -17,8 +17,9 @@ const (
 	// pendingBytes bounds the frames of those requests. A larger request is admitted when it is alone.
 	pendingBytes = 32 << 20
 	// A producer without idempotence sends all its unanswered requests again if the leader changes, and those that were appended are
-	// then stored twice. So a connection with stalledRequests of them reads no more once the oldest has waited for stallTime. The count
-	// alone would make the ordinary load of librdkafka, which sends one request for each partition, several times as costly.
+	// then stored twice. So a connection with stalledRequests of them reads no more once none has been answered for stallTime. The count
+	// alone would make the ordinary load of librdkafka, which sends one request for each partition, several times as costly. The age of
+	// the oldest alone would slow it on a disk whose syncs are slow but steady.
 	stalledRequests = 5
 	stallTime       = 50 * time.Millisecond
 )
@@ -68,7 +69,9 @@ type queue struct {
 		head, tail *pending
 		requests   int
 		bytes      int
+		// repeatable counts those of the requests, and progressed is when the last such answer was sent.
 		repeatable int
+		progressed time.Time
 		// blocking is the request that the next one has to wait for (server.S2).
 		blocking *pending
 		// writing is set while a goroutine holds the write token. reading is set from push until handled.
@@ -92,7 +95,7 @@ func wake(c chan struct{}) {
 func (q *queue) hasRoom(n int) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.mu.repeatable >= stalledRequests && q.mu.head != nil && time.Since(q.mu.head.received) >= stallTime {
+	if q.mu.repeatable >= stalledRequests && q.mu.head != nil && min(time.Since(q.mu.head.received), time.Since(q.mu.progressed)) >= stallTime {
 		return false
 	}
 	return q.mu.requests == 0 || q.mu.requests < pendingRequests && q.mu.bytes+n <= pendingBytes
@@ -213,6 +216,7 @@ func (q *queue) sent(ps []*pending) {
 		q.mu.bytes -= p.size
 		if p.repeatable {
 			q.mu.repeatable--
+			q.mu.progressed = time.Now()
 		}
 		if q.mu.blocking == p {
 			q.mu.blocking = nil

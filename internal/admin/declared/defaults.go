@@ -59,11 +59,13 @@ func readDefault(ctx context.Context, a *admin.Client, brokers kadm.BrokerDetail
 	return new(admin.OrEmpty(key.Default))
 }
 
+const flushKey = "flush.messages"
+
 // differsFromBuiltIn reports whether a topic would behave differently on brokers that have no settings. It goes by the value,
 // because Kafka calls retention.ms a default even if it comes from log.retention.hours in the broker's file.
 func differsFromBuiltIn(entry admin.ConfigEntry) bool {
 	key := config.LookupKey(kmsg.ConfigResourceTypeTopic, entry.Name)
-	if key == nil || key.Name == "flush.messages" { // Its default differs between clusters, and Kafka's own would opt out of syncs.
+	if key == nil || key.Name == flushKey { // Its default differs between clusters, and Kafka's own would opt out of syncs.
 		return entry.Source != kmsg.ConfigSourceDefaultConfig
 	}
 	return key.Acts && normalized(entry.Name, *entry.Value) != normalized(entry.Name, admin.OrEmpty(key.Default))
@@ -84,6 +86,9 @@ func (i inheritors) warnings() (warnings []string) {
 		advice := "kbroker has no such config"
 		if key := config.LookupKey(kmsg.ConfigResourceTypeTopic, name); key != nil {
 			advice = fmt.Sprintf("a new cluster would use %q, unless you export with --with-defaults", admin.OrEmpty(key.Default))
+		}
+		if name == flushKey {
+			advice = "a new cluster would sync every write, unless you give its brokers that setting"
 		}
 		for _, value := range lists.SortedKeys(i[name]) {
 			warnings = append(warnings, fmt.Sprintf("the file lacks %s=%s, which the brokers set for %s; %s",

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 )
 
@@ -74,10 +75,25 @@ func (f thinFile) DropCache(int64, int64) error {
 	return err
 }
 
+// onThinVolume runs a test on a log that has synced the value "a".
+func onThinVolume(t *testing.T, test func(*fixture, *Log, *thinVolume)) {
+	synctest.Test(t, func(t *testing.T) {
+		volume := &thinVolume{FS: memfs.New()}
+		f := &fixture{t: t, fs: volume.FS}
+		f.startOn(volume, []string{"log.dirs=a,b", "cordoned.log.dirs=b"})
+		f.Activate(nil)
+		l := f.open(0)[0]
+		f.put(l, "a")
+		test(f, l, volume)
+	})
+}
+
+func (f *fixture) reopen(l *Log) *Log {
+	return f.Reopen(f.t.Context(), []*Log{l}, (&pairWorld{fixture: f}).specs(firstTopic))[0]
+}
+
 func TestRecordsAreDurableAgainAfterAFailedWrite(t *testing.T) {
-	reopen := func(f *fixture, l *Log) {
-		require.NotNil(f.t, f.Reopen(f.t.Context(), []*Log{l}, (&pairWorld{fixture: f}).specs(firstTopic))[0])
-	}
+	reopen := func(f *fixture, l *Log) { require.NotNil(f.t, f.reopen(l)) }
 	for name, c := range map[string]struct {
 		journaled bool
 		next      func(*fixture, *Log)
@@ -85,15 +101,11 @@ func TestRecordsAreDurableAgainAfterAFailedWrite(t *testing.T) {
 		"the log is reopened without a journal": {false, reopen},
 		"the log is reopened":                   {true, reopen},
 		"a checkpoint replays the journal":      {true, func(*fixture, *Log) { time.Sleep(2 * journalFileAge) }},
+		"the broker stops":                      {true, func(f *fixture, _ *Log) { f.stop(); _, _ = f.Close() }},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				volume := &thinVolume{FS: memfs.New()}
-				f := &fixture{t: t, fs: volume.FS}
-				f.startOn(volume, []string{"log.dirs=a,b", "cordoned.log.dirs=b"})
-				f.Activate(nil)
-				l := f.open(0)[0]
-				f.put(l, "a")
+			onThinVolume(t, func(f *fixture, l *Log, volume *thinVolume) {
+				t := f.t
 				if c.journaled {
 					f.put(f.join(l)[0], "v")
 				} else {
@@ -113,4 +125,44 @@ func TestRecordsAreDurableAgainAfterAFailedWrite(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The journal has only the second record. A topic that has opted out gets there with a transaction.
+func TestAReplayKeepsTheRecordsThatOnlyTheCacheHas(t *testing.T) {
+	for name, meanwhile := range map[string]func(*fixture, *Log, *thinVolume){
+		"the volume is still full at the first attempt": func(f *fixture, l *Log, _ *thinVolume) { require.Nil(f.t, f.reopen(l)) },
+		"a checkpoint comes first": func(_ *fixture, _ *Log, v *thinVolume) {
+			v.setFull(false)
+			time.Sleep(2 * journalFileAge)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onThinVolume(t, func(f *fixture, l *Log, volume *thinVolume) {
+				f.put(f.join(l)[0], "j")
+				f.write(l, 3)
+				volume.setFull(true)
+				l.Flush()
+				meanwhile(f, l, volume)
+				volume.setFull(false)
+				require.Equal(f.t, "ajvvv", f.values(f.reopen(l)))
+			})
+		})
+	}
+}
+
+func TestASyncThatLacksADescriptorIsRepeated(t *testing.T) {
+	withJournal(t, func(t *testing.T, f *fixture, l *Log) {
+		f.write(l, 1)
+		_, err := l.Partition().Roll()
+		require.NoError(t, err)
+		f.write(l, 1)
+		failing := f.faults.Add(faultfs.Rule{Ops: faultfs.OpOpen | faultfs.OpSyncDir, Err: syscall.EMFILE})
+		l.RequestSync()
+		time.Sleep(3 * upkeepInterval)
+		require.NoError(t, l.Err())
+		require.Zero(t, l.Partition().Durability().End())
+		failing.Remove()
+		time.Sleep(3 * upkeepInterval)
+		require.EqualValues(t, 2, l.Partition().Durability().End())
+	})
 }

@@ -307,7 +307,8 @@ func (w *journalWriter) begin(now time.Time) (err error) {
 	}
 	v, release := w.s.openVolume(w.d)
 	release()
-	if w.created, w.volumeSyncs = now, v != nil; w.out == nil {
+	w.created, w.volumeSyncs, w.writes.shortest = now, v != nil, 0
+	if w.out == nil {
 		w.out, err = w.file.Create()
 	}
 	return err

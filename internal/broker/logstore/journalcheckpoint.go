@@ -79,6 +79,9 @@ func (l *Log) replayJournal() error {
 		l.sync.replayed.Store(true) // an entry that is still on its way will not be acknowledged
 		return nil
 	}
+	if err := l.rewriteOnce(l.files()); err != nil { // The replay drops the cache, which may have the only copy of later records.
+		return err
+	}
 	// The newest file is being written, so its end can look damaged. The log's recovery finds any real hole.
 	_, err := journal.Replay(namesOf(files), []*journal.Target{{FS: l.files(), Dir: l.home().path}}, l.s.inParallel)
 	l.sync.replayed.Store(err == nil)

@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -19,7 +20,18 @@ import (
 
 const slowSync = 4 * time.Millisecond
 
-// producer is an idempotent producer on a slow disk. It sends a batch whenever it may, or after each pause.
+// slowDown lets each sync of the journal take a while, and creates its file.
+func (f *fixture) slowDown(l *Log, syncTime time.Duration) {
+	f.faults.SetHook(func(c faultfs.Call) error {
+		if c.Op == faultfs.OpSync && strings.HasSuffix(c.Path, ".wal") {
+			time.Sleep(syncTime)
+		}
+		return nil
+	})
+	f.put(l, "a")
+}
+
+// producer is an idempotent producer on a slow disk. It sends a batch whenever it may.
 type producer struct {
 	inFlight, batchBytes int
 	// roundTrip lies between an answer and the next request.
@@ -28,13 +40,7 @@ type producer struct {
 
 // run returns the number of acknowledged batches.
 func (p producer) run(f *fixture, l *Log, syncTime, length time.Duration) int64 {
-	f.put(l, "creates the file")
-	f.faults.SetHook(func(c faultfs.Call) error {
-		if c.Op == faultfs.OpSync && strings.HasSuffix(c.Path, ".wal") {
-			time.Sleep(syncTime)
-		}
-		return nil
-	})
+	f.slowDown(l, syncTime)
 	var (
 		slots        sync.WaitGroup
 		sending      sync.Mutex
@@ -71,6 +77,43 @@ func TestRequestsInFlightShareOneSync(t *testing.T) {
 			require.GreaterOrEqual(t, got, int64(inFlight*rounds*95/100))
 		})
 	}
+}
+
+// Without any wait, a write takes one and a half syncs on average: the rest of the running one, and its own. With a wait after
+// each sync, it takes more than 1.7.
+func TestWritersAtTheirOwnPaceHardlyWait(t *testing.T) {
+	withJournal(t, func(t *testing.T, f *fixture, l *Log) {
+		const writes = 1500
+		f.slowDown(l, slowSync)
+		var waiting sync.WaitGroup
+		var waited atomic.Int64
+		random := rand.New(rand.NewPCG(1, 2))
+		for range writes {
+			time.Sleep(time.Duration(random.ExpFloat64() * float64(time.Millisecond)))
+			f.write(l, 1)
+			began, end := time.Now(), l.Partition().LogEndOffset()
+			waiting.Go(func() {
+				assert.NoError(t, l.AwaitSync(t.Context(), func() bool { return l.Partition().Durability().End() < end }))
+				waited.Add(int64(time.Since(began)))
+			})
+		}
+		waiting.Wait()
+		require.Less(t, time.Duration(waited.Load()/writes), slowSync*16/10)
+	})
+}
+
+func TestAStallOfTheDiskIsNotProlonged(t *testing.T) {
+	withJournal(t, func(t *testing.T, f *fixture, l *Log) {
+		const stall = 8 * time.Second
+		f.slowDown(l, stall)
+		f.write(l, 1)
+		l.RequestSync()
+		time.Sleep(time.Second)
+		f.faults.SetHook(nil)
+		began := time.Now()
+		f.put(l, "b")
+		require.LessOrEqual(t, time.Since(began), stall-time.Second+maxGatherWait)
+	})
 }
 
 func TestHealthNamesOnlyAProducerThatWaitsForSyncs(t *testing.T) {

@@ -120,7 +120,7 @@ func (l *Log) sealDamage() (err error) {
 	return err
 }
 
-// upkeep removes the files of dropped segments and enforces flush.ms.
+// upkeep removes the files of dropped segments, enforces flush.ms, and repeats a sync that has failed for a reason that passes.
 func upkeep(ctx context.Context, l *Log) {
 	if l.startConfirmed.Swap(false) {
 		_ = l.SyncLogStart() // logged, and repeated by the next checkpoint
@@ -128,7 +128,8 @@ func upkeep(ctx context.Context, l *Log) {
 	expired := false
 	_ = l.Try(ctx, Upkeep, l.needsUpkeep, func(context.Context) error {
 		flushDue, more := l.Partition().Upkeep(time.Now())
-		if flushDue && l.Partition().Config().FlushInterval != math.MaxInt64 {
+		syncFailed := l.sync.failure.Load() != nil && l.Err() == nil
+		if syncFailed || (flushDue && l.Partition().Config().FlushInterval != math.MaxInt64) {
 			l.RequestSync()
 		} else if flushDue {
 			l.RequestFlush()

@@ -88,14 +88,11 @@ func (l *Log) succeed(ctx context.Context, old *Log, spec *Spec, shared *recover
 		return h, nil, err
 	}
 	_ = failed.Close() // it repeats why the log is offline
-	// The rewrite comes first, because a replay drops the pages that only the cache has.
-	if cause := failed.Err(); errors.Is(cause, segment.ErrSync) && !vfs.IsFileLimit(cause) { // mutant: no-rewrite-at-reopen
-		err = rewriteUnsynced(h.dir.FS(), failed)
-	}
 	if err := old.replayJournal(); err != nil {
 		return h, nil, fmt.Errorf("%w: %w", errNotReplayed, err)
 	}
-	if failed.Abandon(); err != nil {
+	failed.Abandon()
+	if err := old.rewriteOnce(h.dir.FS()); err != nil {
 		return h, nil, err
 	}
 	l.compacted.Store(old.CompactedOffset())
@@ -174,6 +171,16 @@ func (l *Log) rewriteAfterFailedSync(ctx context.Context) {
 		l.s.rare.Error("records may be in memory only after a failed sync; restart the machine or mount the disk again "+
 			"before you restart the broker", zap.Stringer("partition", l.name), zap.String("dir", l.Dir().Path()), zap.Error(err))
 	}
+}
+
+// rewriteOnce is rewriteUnsynced for an offline log, if a failed sync is the cause.
+func (l *Log) rewriteOnce(fsys vfs.FS) (err error) {
+	failed := l.Partition()
+	if cause := failed.Err(); errors.Is(cause, segment.ErrSync) && !vfs.IsFileLimit(cause) && !l.sync.rewritten.Load() { // mutant: no-rewrite-at-reopen
+		err = rewriteUnsynced(fsys, failed)
+		l.sync.rewritten.Store(err == nil)
+	}
+	return err
 }
 
 // rewriteUnsynced writes the segments again that a failed sync has covered. The system may consider their pages written,

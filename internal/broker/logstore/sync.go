@@ -28,8 +28,8 @@ type syncState struct {
 	// doubtFrom is where the log ended after the replay of a damaged journal (enddoubt.go).
 	doubtFrom     optionalOffset
 	doubtResolved atomic.Bool
-	// replayed is set once an offline log has got its entries from the journal.
-	replayed atomic.Bool
+	// replayed is set once an offline log has got its entries from the journal, and rewritten once its failed sync was made up for.
+	replayed, rewritten atomic.Bool
 	// ended is notified after each sync, whose result is in failure.
 	ended   loop.Broadcast
 	failure atomic.Pointer[error]
@@ -137,6 +137,7 @@ func (l *Log) inPlace(fn func(*partition.Partition) error) error {
 func (l *Log) reportSync(err error) {
 	if err != nil {
 		l.sync.failure.Store(new(err))
+		l.needsUpkeep() // It tries again, because no later write may come to commit what acks=1 has answered.
 	} else {
 		l.sync.failure.Store(nil)
 	}

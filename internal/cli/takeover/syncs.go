@@ -13,12 +13,12 @@ import (
 // keepKafkasFlushes writes Kafka's default down for the cluster, so that the end of a takeover does not slow its producers unannounced.
 // If a broker has a value of its own, that default would override it and sync less than before, so the cluster is left as it is.
 func keepKafkasFlushes(ctx context.Context, r *command.Remote, a *admin.Client) error {
-	given, err := a.GivenFlushMessages(ctx)
+	given, err := a.FlushMessagesOfBrokers(ctx)
 	if err != nil {
 		return err
 	}
 	for _, value := range lists.SortedKeys(given) {
-		if value != admin.Unsynced {
+		if value != "" && value != admin.Unsynced {
 			r.Progressf("broker %d has %s=%s, which stays; with it, every write is synced to disk once you have run 'kbroker feature upgrade'; "+
 				"see 'kbroker docs operate/syncs'", given[value], admin.FlushMessagesDefault, value)
 			return nil

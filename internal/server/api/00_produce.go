@@ -36,7 +36,7 @@ func produceAPI() API {
 				"NOT_LEADER_OR_FOLLOWER, because the next leader may have it. Clients retry both.",
 			"Versions 0-2 are always advertised, as in Apache Kafka, because some clients check for them. Without legacy.clients.enable they get UNSUPPORTED_VERSION.",
 			"Pipelined requests are appended while an earlier acks=all request waits for followers. Responses keep their order. " +
-				"Without a producer ID, that stops once five requests are unanswered and the oldest has waited for 50 ms.",
+				"Without a producer ID, that stops once five requests are waiting and none has been answered for 50 ms.",
 		},
 		serve: (*Service).produce,
 	}

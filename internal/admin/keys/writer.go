@@ -20,6 +20,9 @@ import (
 // batchOverhead is room for the header of a batch, and for the lengths in a record.
 const batchOverhead = 512
 
+// ErrMayBeWritten goes with the failure of a batch that a broker may have appended.
+var ErrMayBeWritten = errors.New("the last batch may have been written all the same")
+
 // Write is a record to append. A nil value makes it a tombstone.
 type Write struct {
 	Key, Value []byte
@@ -58,6 +61,9 @@ func (w *Writer) Close() { w.producer.Close() }
 func (w *Writer) AppendBatch(ctx context.Context, partition int32, records []Write) (count int, offset int64, err error) {
 	one := &partitionWriter{Writer: *w, records: records, oneBatch: true}
 	err = w.run(ctx, map[int32]*partitionWriter{partition: one})
+	if err != nil && one.inDoubt {
+		err = fmt.Errorf("%w\n%w", err, ErrMayBeWritten)
+	}
 	w.batchBytes, count = one.batchBytes, len(records)-len(one.records)
 	return count, one.end - int64(count), err
 }
@@ -77,6 +83,8 @@ type partitionWriter struct {
 	end     int64
 
 	oneBatch bool
+	// inDoubt is set once a request has failed in a way that does not rule out an append.
+	inDoubt bool
 	// codec is set for a record that is too large, since its producer may have compressed it.
 	codec record.Codec
 }
@@ -103,6 +111,7 @@ func (w *partitionWriter) step(ctx context.Context, l *leader) (p progress, err 
 			Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: l.Partition, Records: batch}}}}}
 	resp, err := req.RequestWith(ctx, w.producer.Broker(int(l.Broker)))
 	if err != nil || len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 {
+		w.inDoubt = true
 		return p, cmp.Or(err, errNoLeader)
 	}
 	answer := &resp.Topics[0].Partitions[0]
@@ -117,6 +126,7 @@ func (w *partitionWriter) step(ctx context.Context, l *leader) (p progress, err 
 		w.codec = record.Gzip
 		return progress{advanced: true}, nil
 	case code.Retriable:
+		w.inDoubt = w.inDoubt || !errors.Is(code, kerr.NotEnoughReplicas)
 		return p, fmt.Errorf("broker %d: %s (%w); see kbroker health", l.Broker, *cmp.Or(answer.ErrorMessage, &code.Description), admin.Code(code))
 	default:
 		return p, fatal{admin.Refused(fmt.Sprintf("%s-%d", l.Topic, l.Partition), code, *cmp.Or(answer.ErrorMessage, &code.Description))}

@@ -27,6 +27,7 @@
 //	undo.U3  A key that has its earlier state is not written. So a second run changes nothing, and one after a crash does the rest.
 //	undo.U4  No value from before the tombstone of an erasure is written. If an erasure overtakes a write, its tombstone is repeated.
 //	undo.U5  A run stops before it writes a key that has a record behind what it has read, even one of an open transaction. Kafka has
-//	    no conditional write, so a record can still arrive just before ours. The run then stops too, and names its offset.
+//	    no conditional write, so a record can still arrive just before ours. The run then stops too, and names its offset. If it
+//	    gets no answer to a write, it names the offset from which on that may have happened.
 //	undo.U6  Memory does not depend on the number of keys. What exceeds it is sorted in temporary files.
 package undo

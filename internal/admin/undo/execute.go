@@ -80,6 +80,11 @@ func (e *execution) flush(ctx context.Context) error {
 func (e *execution) writeBatch(ctx context.Context) (count int, err error) {
 	w := e.watcher
 	count, offset, err := e.writer.AppendBatch(ctx, w.partition, e.pending)
+	if errors.Is(err, keys.ErrMayBeWritten) {
+		// A read could not settle this, because the batch may become visible much later.
+		return 0, fmt.Errorf("%w, and may have overwritten what producers wrote to %s from offset %d on; look at those records, "+
+			"and repeat any erasure among them, before you run the command again", err, w.name(), w.next)
+	}
 	if err != nil {
 		return 0, err
 	}

@@ -19,19 +19,20 @@ type watcher struct {
 	partition int32
 	// next is the first offset that has not been seen.
 	next int64
-	// written has the last record of each key.
-	written map[digest]otherWrite
+	// written has the last record of each key, and before that the last one with other content, if any. The last record alone would not
+	// do, because a batch of ours that was sent twice hides what came before it.
+	written map[digest][2]otherWrite
 	content []byte
 }
 
-// otherWrite is a record that is not ours.
+// otherWrite is a record that no acknowledgement has shown to be ours. The zero value is none.
 type otherWrite struct {
 	offset  int64
 	content digest
 }
 
 func (p *Plan) watch(partition int32) *watcher {
-	return &watcher{request: p.request, partition: partition, next: p.ends[partition], written: map[digest]otherWrite{}}
+	return &watcher{request: p.request, partition: partition, next: p.ends[partition], written: map[digest][2]otherWrite{}}
 }
 
 func (w *watcher) name() string { return admin.PartitionName(w.request.Topic.Name, w.partition) }
@@ -63,7 +64,12 @@ func (w *watcher) note(r *record.Record) error {
 	}
 	if r.Key != nil {
 		w.content = keys.AppendContent(w.content[:0], r.Value, r.Headers())
-		w.written[digestOf(r.Key)] = otherWrite{r.Offset, digestOf(w.content)}
+		key, write := digestOf(r.Key), otherWrite{r.Offset, digestOf(w.content)}
+		writes := w.written[key]
+		if writes[0].content != write.content {
+			writes[1] = writes[0]
+		}
+		w.written[key] = [2]otherWrite{write, writes[1]}
 	}
 	return nil
 }
@@ -74,8 +80,12 @@ func (w *watcher) conflict(key, content []byte) (offset int64, found bool) {
 	if len(w.written) == 0 {
 		return 0, false
 	}
-	other, found := w.written[digestOf(key)]
-	return other.offset, found && other.content != digestOf(content)
+	for _, other := range w.written[digestOf(key)] {
+		if other != (otherWrite{}) && other.content != digestOf(content) {
+			return other.offset, true
+		}
+	}
+	return 0, false
 }
 
 func (w *watcher) refuseIfWritten(key, content []byte) error {

@@ -40,12 +40,13 @@ func UndoCommand(o command.Options) *cobra.Command {
 		Long: "Give each key whose last committed write lies in the period its earlier value and headers back, in the same partition,\n" +
 			"or a tombstone if it had none. Keys that were written again since, or erased, are left. Nothing is written without --execute.\n" +
 			"A second run changes nothing, and finishes one that was interrupted. The command stops if producers write the keys meanwhile.\n\n" +
-			"The period goes by the records' timestamps, and ends before --until. A time is now, -15m, @MILLISECONDS or like\n" +
-			"2026-01-31T12:00:00Z. The command needs DESCRIBE_CONFIGS, READ and WRITE on the topic, and room for its records in TMPDIR.\n\n" +
+			"The period goes by the records' timestamps, and ends before --until. A time is @MILLISECONDS or like\n" +
+			"2026-01-31T12:00:00Z, and local if it has no zone. A preview also takes now and -15m, and prints the times to use with --execute.\n" +
+			"The command needs DESCRIBE_CONFIGS, READ and WRITE on the topic, and room for its records in TMPDIR.\n\n" +
 			"The exit code is 4 if compaction or retention may have removed an earlier value, or if a key's timestamps are out of order.\n" +
 			"Nothing is written then. min.compaction.lag.ms keeps the history that an undo needs.",
-		Example: "  kbroker undo prices --since 2026-01-31T12:00:00Z --until 2026-01-31T12:20:00Z\n" +
-			"  kbroker undo prices --since 2026-01-31T12:00:00Z --until now --execute",
+		Example: "  kbroker undo prices --since -20m --until now\n" +
+			"  kbroker undo prices --since 2026-01-31T12:00:00Z --until 2026-01-31T12:20:00Z --execute",
 	}
 	r := newTransfer(o, c)
 	r.Complete(c, 1, command.TopicNames)
@@ -86,7 +87,21 @@ func (f *undoFlags) request() (r *undo.Request, err error) {
 	if !r.Since.Before(r.Until) {
 		return nil, command.Usagef("--until %s does not lie after --since %s", f.until, f.since)
 	}
+	// A later run would take the bad writes for the earlier state, and good ones or its own for bad.
+	if f.execute && f.movesWithTheClock() {
+		return nil, command.Usagef("--execute needs fixed times, so that the preview and a second run mean the same period; "+
+			"at this moment that is %s", executeFlags(r))
+	}
 	return r, nil
+}
+
+func (f *undoFlags) movesWithTheClock() bool {
+	moves := func(text string) bool { return strings.EqualFold(text, "now") || strings.HasPrefix(text, "-") }
+	return moves(f.since) || moves(f.until)
+}
+
+func executeFlags(r *undo.Request) string {
+	return fmt.Sprintf("--since %s --until %s --execute", admin.TimeOf(r.Since.UnixMilli()), admin.TimeOf(r.Until.UnixMilli()))
 }
 
 func (r *transfer) undo(ctx context.Context, f *undoFlags, name string) (err error) {
@@ -112,7 +127,11 @@ func (r *transfer) undo(ctx context.Context, f *undoFlags, name string) (err err
 	}
 	endProgress()
 	result := undoResult{name, admin.TimeOf(request.Since.UnixMilli()), admin.TimeOf(request.Until.UnixMilli()), f.execute && err == nil, &plan.Report}
-	return errors.Join(r.showUndo(&result), r.concludeUndo(&result, err))
+	toExecute := "--execute"
+	if f.movesWithTheClock() {
+		toExecute = executeFlags(request)
+	}
+	return errors.Join(r.showUndo(&result), r.concludeUndo(&result, toExecute, err))
 }
 
 func (r *transfer) showUndo(u *undoResult) error {
@@ -152,7 +171,7 @@ func (r *transfer) showUndo(u *undoResult) error {
 }
 
 // concludeUndo says what the counts do not show, and chooses the exit code.
-func (r *transfer) concludeUndo(u *undoResult, err error) error {
+func (r *transfer) concludeUndo(u *undoResult, toExecute string, err error) error {
 	if u.OutOfOrder > 0 {
 		r.Warnf("warning: %s among or behind those of the period had a timestamp outside of it, and did not count as bad; "+
 			"check the producers' clocks, or choose a longer period", output.Plural(u.OutOfOrder, "record"))
@@ -179,5 +198,5 @@ func (r *transfer) concludeUndo(u *undoResult, err error) error {
 	case u.Executed:
 		return output.Say(r.Err, "wrote %s to %s", output.Plural(u.Written, "record"), u.Topic)
 	}
-	return output.Say(r.Err, "nothing was changed; --execute writes %s", output.Plural(changes, "record"))
+	return output.Say(r.Err, "nothing was changed; %s writes %s", toExecute, output.Plural(changes, "record"))
 }

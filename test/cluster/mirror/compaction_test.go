@@ -67,7 +67,7 @@ func TestAKeyIsErasedInTheSourceAndThenInTheCopy(t *testing.T) {
 		p.createCompacted()
 		p.source.AppendRecords("t", "alice="+harness.MarkedValue, "bob=1")
 		p.mirror()
-		p.target.ExpectCommand(1, "undo t --since -1h --until now --execute", "stopped after 0 of 2 writes", "mirror prod")
+		p.target.ExpectCommand(1, "undo t --since @1 --until 2999-01-01 --execute", "stopped after 0 of 2 writes", "mirror prod")
 		refusal := p.target.ExpectCommand(1, "key erase t alice --yes", "erase the key in the source")
 		require.NotEmpty(p, p.target.PlacesOfMarked())
 

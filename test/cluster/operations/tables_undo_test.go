@@ -2,8 +2,13 @@ package operations
 
 import (
 	"context"
+	"encoding/binary"
+	"errors"
 	"fmt"
+	"io"
+	"math"
 	"net"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -12,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/admin"
@@ -181,6 +187,79 @@ func TestUndoThatProducersHaveStoppedIsFinishedByTheNextRun(t *testing.T) {
 		executeWith("produce t"+rows(700, 701, "later"), "has written one of the keys meanwhile")
 		s.run(0, period.undo("--execute"))
 		s.requireValues("t", map[string]int{good: 898, "later": 1})
+	})
+}
+
+// forgetfulConn breaks instead of delivering the answer to a Produce request, if loses says so.
+type forgetfulConn struct {
+	net.Conn
+	loses    func() bool
+	produced atomic.Bool
+}
+
+func (c *forgetfulConn) Write(request []byte) (int, error) {
+	c.produced.Store(binary.BigEndian.Uint16(request[4:]) == uint16(kmsg.Produce))
+	return c.Conn.Write(request)
+}
+
+func (c *forgetfulConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if c.produced.Swap(false) && c.loses() {
+		return 0, errors.Join(io.EOF, c.Close())
+	}
+	return n, err
+}
+
+func TestUndoThatLosesAnswersSaysWhatItHasOverwritten(t *testing.T) {
+	for lost, want := range map[int32]string{
+		1:             "has overwritten its records in t-0 at the offsets 4",
+		math.MaxInt32: "may have overwritten what producers wrote to t-0 from offset 4 on",
+	} {
+		t.Run(fmt.Sprint(lost), func(t *testing.T) {
+			withTables(t, func(s tableSite) {
+				s.run(0, "topic create t -p 1"+asTable+withLag)
+				s.run(0, "produce t"+rows(0, 2, "good"))
+				period := s.deploy(func() { s.run(0, "produce t"+rows(0, 2, "bad")) })
+				var interferes atomic.Bool
+				var answers atomic.Int32
+				cl := s.Client(kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+					if interferes.Swap(false) {
+						s.Execute(s.Context(), "produce t"+rows(0, 1, "later"))
+					}
+					conn, err := s.Dial(ctx, network, address)
+					return &forgetfulConn{Conn: conn, loses: func() bool { return answers.Add(1) <= lost }}, err
+				}))
+				defer cl.Close()
+				request := period.request(cl)
+				request.Topic.Patience = 5 * time.Second
+				plan, err := request.Plan(s.Context())
+				require.NoError(s, err)
+				defer plan.Close()
+				require.NoError(s, plan.Check(s.Context()))
+				interferes.Store(true)
+				require.ErrorContains(s, plan.Execute(s.Context()), want)
+			})
+		})
+	}
+}
+
+// A period that moves with the clock would soon begin behind the bad writes, and have the undo's own. A second run would undo the undo.
+func TestUndoWritesOnlyForFixedTimes(t *testing.T) {
+	withTables(t, func(s tableSite) {
+		s.run(0, "topic create t -p 1"+asTable+withLag)
+		s.run(0, "produce t"+rows(0, 3, "good"))
+		time.Sleep(time.Hour)
+		s.run(0, "produce t"+rows(0, 3, "bad"))
+		time.Sleep(10 * time.Minute)
+		fixed := regexp.MustCompile(`--since \d\S+ --until \d\S+ --execute`)
+		for _, moving := range []string{"--since -15m --until now", "--since @1 --until now", "--since -15m --until 2999-01-01"} {
+			require.Regexp(s, fixed, s.run(2, "undo t --execute "+moving, "fixed times"))
+		}
+		flags := fixed.FindString(s.run(0, "undo t --since -15m --until now", "3 to restore"))
+		s.run(0, "undo t "+flags, "wrote 3 records")
+		time.Sleep(10 * time.Minute)
+		s.run(0, "undo t "+flags, "nothing to undo")
+		s.requireValues("t", map[string]int{"good": 3})
 	})
 }
 

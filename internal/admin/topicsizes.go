@@ -16,7 +16,8 @@ const sizesTimeout = 6 * time.Second
 type SizedTopic struct {
 	TopicSummary
 	// Bytes is the disk space of one replica of each partition. It is -1 unless an in-sync replica of every partition has answered.
-	Bytes int64 `json:"bytes"`
+	Bytes   int64       `json:"bytes"`
+	AtLeast LowerBounds `json:"atLeast,omitempty"`
 }
 
 // SizedTopics is Topics with the sizes. They are unknown, without a warning, to a user who may not describe the cluster.
@@ -36,14 +37,16 @@ func SizedTopics(ctx context.Context, c *Client, internal bool) ([]SizedTopic, e
 	}
 	sizes, out := SizesOf(dirs), []SizedTopic{}
 	for _, t := range topics.Sorted() {
-		out = append(out, SizedTopic{SummaryOf(&t), sizeOfTopic(&t, sizes)})
+		sized := SizedTopic{TopicSummary: SummaryOf(&t)}
+		sized.Bytes = sized.AtLeast.Put("bytes", sizeOfTopic(&t, sizes))
+		out = append(out, sized)
 	}
 	return out, nil
 }
 
-func sizeOfTopic(t *kadm.TopicDetail, sizes ReplicaSizes) (sum int64) {
+func sizeOfTopic(t *kadm.TopicDetail, sizes ReplicaSizes) (sum Figure) {
 	if len(t.Partitions) == 0 {
-		return -1
+		sum.Add(-1)
 	}
 	for _, p := range t.Partitions {
 		largest := int64(-1)
@@ -52,10 +55,7 @@ func sizeOfTopic(t *kadm.TopicDetail, sizes ReplicaSizes) (sum int64) {
 				largest = max(largest, size)
 			}
 		}
-		if largest < 0 {
-			return -1
-		}
-		sum += largest
+		sum.Add(largest)
 	}
 	return sum
 }

@@ -32,11 +32,11 @@ func groupList(o command.Options) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if r.JSON {
+				return writeList(r, a, out)
+			}
 			if len(out) == 0 {
 				return showNone(r, a, "groups")
-			}
-			if r.JSON {
-				return output.WriteJSON(r.Out, out)
 			}
 			tab := output.NewTable(r.Out, "GROUP", "STATE", "TYPE", "PROTOCOL", "COORDINATOR")
 			for _, g := range out {
@@ -48,14 +48,22 @@ func groupList(o command.Options) *cobra.Command {
 	return c
 }
 
-// showNone prints an empty list. If a part of the cluster could not be asked, the list is unknown instead, which is null in JSON.
+// writeList prints a list as JSON. An array has no room to say that a part of the cluster could not be asked, so the exit code does.
+// An empty list is then unknown, which is null.
+func writeList[T any](r *command.Remote, a *admin.Client, list []T) error {
+	if !admin.IsIncomplete(a) {
+		return output.WriteJSON(r.Out, append([]T{}, list...))
+	}
+	if err := output.WriteJSON(r.Out, append([]T(nil), list...)); err != nil {
+		return err
+	}
+	return &command.ExitError{Code: command.ExitIncomplete,
+		Err: errors.New("the list may be incomplete, because a part of the cluster does not answer; see kbroker health")}
+}
+
+// showNone says that a list is empty, or unknown if a part of the cluster could not be asked.
 func showNone(r *command.Remote, a *admin.Client, what string) error {
-	switch {
-	case r.JSON && admin.IsIncomplete(a):
-		return output.WriteJSON(r.Out, nil)
-	case r.JSON:
-		return output.WriteJSON(r.Out, []any{})
-	case admin.IsIncomplete(a):
+	if admin.IsIncomplete(a) {
 		return output.Say(r.Err, "it is unknown whether there are %s, because a part of the cluster does not answer", what)
 	}
 	return output.Say(r.Err, "no %s", what)

@@ -93,8 +93,8 @@ func showCreated(r *command.Remote, created []admin.CreatedTopic) error {
 func topicList(o command.Options) *cobra.Command {
 	var internal bool
 	c := &cobra.Command{Use: "list", Short: "List topics with their sizes", Args: command.Args(0, 0, "no argument")}
-	c.Long = c.Short + ".\n\nSIZE is the disk space of one replica of each partition, without tiered storage. It is unknown, and -1 in JSON,\n" +
-		"if no in-sync replica of a partition answers, or if the user lacks DESCRIBE on the cluster."
+	c.Long = c.Short + ".\n\nSIZE is the disk space of one replica of each partition, without tiered storage. It is a lower bound if no in-sync replica\n" +
+		"of a partition answers, and unknown if the user lacks DESCRIBE on the cluster. In JSON both are -1, and atLeast has the bound."
 	r := o.Remote(c)
 	c.Flags().BoolVar(&internal, "internal", false, "also list internal topics, such as __consumer_offsets")
 	c.RunE = func(c *cobra.Command, _ []string) error {
@@ -118,7 +118,11 @@ func showTopics(r *command.Remote, out []admin.SizedTopic) error {
 	}
 	tab := output.NewTable(r.Out, "TOPIC", "PARTITIONS", "REPLICAS", "SIZE")
 	for _, t := range out {
-		tab.Row(t.Topic, t.Partitions, t.Replicas, cmp.Or(output.Size(t.Bytes), "unknown"))
+		size := cmp.Or(output.Size(t.Bytes), "unknown")
+		if known, partly := t.AtLeast["bytes"]; partly {
+			size = "at least " + output.Size(known)
+		}
+		tab.Row(t.Topic, t.Partitions, t.Replicas, size)
 	}
 	return tab.Flush()
 }

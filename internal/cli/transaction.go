@@ -77,10 +77,10 @@ func showTransactions(r *command.Remote, a *admin.Client, found []admin.Transact
 	switch {
 	case err != nil && len(found) == 0:
 		return err
+	case r.JSON:
+		return errors.Join(err, writeList(r, a, found))
 	case len(found) == 0:
 		return showNone(r, a, "transactions")
-	case r.JSON:
-		return errors.Join(err, output.WriteJSON(r.Out, found))
 	}
 	head := []string{"ID", "STATE", "COORDINATOR", "PRODUCER", "STARTED"}
 	if details {
@@ -110,10 +110,10 @@ func transactionHanging(o command.Options) *cobra.Command {
 			switch {
 			case err != nil:
 				return err
+			case r.JSON:
+				return writeList(r, a, hanging)
 			case len(hanging) == 0:
 				return showNone(r, a, "hanging transactions")
-			case r.JSON:
-				return output.WriteJSON(r.Out, hanging)
 			}
 			tab := output.NewTable(r.Out, "TOPIC", "PARTITION", "START-OFFSET", "PRODUCER", "EPOCH", "LAST-WRITE")
 			for _, t := range hanging {

@@ -41,6 +41,20 @@ func newHalfLostCluster(t *testing.T) *harness.Cluster {
 	return c
 }
 
+func TestAScriptCanTellThatAListIsIncomplete(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newHalfLostCluster(t)
+		defer c.Close()
+		c.ExpectCommand(0, "transaction list --json", "[]")
+		c.ExpectCommand(0, "produce t --partition 0 --key-separator :")
+		c.Nodes[3].Kill(1, 100)
+		c.ExpectCommand(command.ExitIncomplete, "group list --json", `"group": "g"`, "the list may be incomplete")
+		c.ExpectCommand(command.ExitIncomplete, "transaction list --json", "null")
+		c.ExpectCommand(0, "topic list", "at least ")
+		c.ExpectCommand(0, "topic list --json", `"bytes": -1, "atLeast": { "bytes": `)
+	})
+}
+
 func TestCommandsWhileABrokerIsDown(t *testing.T) {
 	long.Test(t)
 	for name, outage := range map[string]struct {
@@ -96,7 +110,7 @@ func TestCommandsWhileABrokerIsDown(t *testing.T) {
 					{"logdir list", 0, []string{"/data", "missing: broker 3"}},
 					{"transaction list", 0, nil},
 					{"transaction hanging", 0, []string{"may be missing", "it is unknown whether there are hanging transactions"}},
-					{"transaction hanging --json", 0, []string{"null"}},
+					{"transaction hanging --json", command.ExitIncomplete, []string{"null"}},
 					{"leader elect", 0, nil},
 					{"balance", 0, []string{"a broker is down"}},
 					{"reassign plan __consumer_offsets --replication-factor 2", 0, []string{"3 moves"}},

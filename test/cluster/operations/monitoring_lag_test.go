@@ -77,6 +77,30 @@ func TestAReaderThatHasAllCommittedRecordsHasNoLag(t *testing.T) {
 	})
 }
 
+func TestAReaderHasNoLagInAGapAtTheEndOfATable(t *testing.T) {
+	withTables(t, func(s tableSite) {
+		s.run(0, "topic create t -p 1 -c delete.retention.ms=1000"+asTable)
+		s.run(0, "produce t"+rows(0, 3, "v"))
+		s.run(0, "key erase t key0 --yes --wait")
+		time.Sleep(time.Hour)
+		require.Equal(s, "1 2 ", s.run(0, "consume t --from-beginning --until end --format %o\\x20"))
+		commitAt(s.Cluster, "g", 2)
+		expectLag(s.Cluster, "g", 1)
+		commitAt(s.Cluster, "g", 3)
+		expectLag(s.Cluster, "g", 0)
+
+		aborted := s.Txn("t")
+		defer aborted.Client.Close()
+		for i := range 100 {
+			aborted.Write(fmt.Sprintf("key%d=aborted", i))
+		}
+		expectLag(s.Cluster, "g", 1+100)
+		aborted.End(kgo.TryAbort)
+		s.run(0, "compaction run t --wait")
+		expectLag(s.Cluster, "g", 0)
+	})
+}
+
 func TestAHealthyClusterCountsNoErrors(t *testing.T) {
 	harness.Operate(t, 3, func(t *testing.T, c *harness.Cluster) {
 		fillForLag(c).Close()

@@ -91,8 +91,9 @@ func TestAReaderHasNoLagInAGapAtTheEndOfATable(t *testing.T) {
 
 		aborted := s.Txn("t")
 		defer aborted.Client.Close()
-		for i := range 100 {
-			aborted.Write(fmt.Sprintf("key%d=aborted", i))
+		aborted.Write("key1=aborted")
+		for range 99 {
+			require.NoError(s, aborted.Client.ProduceSync(s.Context(), harness.RecordOf("key1=aborted")).FirstErr())
 		}
 		expectLag(s.Cluster, "g", 1+100)
 		aborted.End(kgo.TryAbort)

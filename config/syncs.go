@@ -31,7 +31,7 @@ func (c *Config) SyncingByDefault() *Config {
 func (c *Config) resolveSyncs(t *Topic, overrides map[string]string) {
 	_, byDefault := c.layers.defaults[flushMessagesDefaultKey]
 	optedOut := t.FlushMessages == math.MaxInt64 || c.topicValue(nil, flushMessagesKey).num == math.MaxInt64
-	t.Synced = t.FlushMessages == 1 || byDefault && !optedOut
+	t.Synced = t.FlushMessages == 1 || (byDefault && !optedOut)
 	_, own := overrides[flushMessagesKey]
 	if _, source := c.layers.effective(flushMessagesDefaultKey); !own && source == kmsg.ConfigSourceDefaultConfig {
 		t.FlushMessages = math.MaxInt64 // Nobody has asked that acks=1 should wait.

@@ -16,7 +16,7 @@ const (
 
 // FlushMessagesOfBrokers returns the brokers' values of FlushMessagesDefault, with the id of a broker that has each. The value is empty
 // for a broker on which nobody has set it.
-func (c *Client) FlushMessagesOfBrokers(ctx context.Context) (map[string]int32, error) {
+func FlushMessagesOfBrokers(ctx context.Context, c *Client) (map[string]int32, error) {
 	brokers, err := c.Kadm.ListBrokers(ctx)
 	if err != nil {
 		return nil, err

@@ -149,7 +149,8 @@ func (b *Broker) applySyncPolicy(d *metadata.Delta, defaultsChanged bool) (chang
 // recompute reports whether the settings of the coordinators have changed.
 func (p *syncPolicy) recompute(img *metadata.Image) bool {
 	before := p.strictest
-	if p.strictest = noFlush; p.byDefault {
+	p.strictest = noFlush
+	if p.byDefault {
 		p.strictest.messages = 1
 	}
 	for name, limits := range p.topics {

@@ -34,7 +34,7 @@ func (c featureChange) beginsSyncs() bool {
 
 // announceSyncs says what the new level means for writes. The first text also holds if the brokers cannot be asked.
 func announceSyncs(ctx context.Context, r *command.Remote, a *admin.Client) {
-	given, _ := a.FlushMessagesOfBrokers(ctx)
+	given, _ := admin.FlushMessagesOfBrokers(ctx, a)
 	if _, optedOut := given[admin.Unsynced]; !optedOut || len(given) > 1 {
 		r.Progressf("from level %d on, every write is synced to disk unless its topic or broker has opted out; "+
 			"'kbroker docs operate/syncs' has the price, and how to opt out", metadata.LevelSyncedByDefault)

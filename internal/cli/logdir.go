@@ -80,7 +80,7 @@ func logDirReport(o command.Options, c *cobra.Command, show func([]admin.LogDir)
 				})
 			}
 			if r.JSON {
-				return output.WriteJSON(r.Out, dirs)
+				return writeList(r, a, dirs)
 			}
 			return show(dirs)
 		})

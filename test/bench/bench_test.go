@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/test/bench/javatool"
 	"github.com/kbroker/kbroker/test/bench/yardsticks"
 	"github.com/kbroker/kbroker/test/kbrokertest"
 )
@@ -114,13 +115,13 @@ func TestRatesOfClients(t *testing.T) {
 	n, err = lastNumber(javaRate, producerOutput)
 	require.NoError(t, err)
 	require.Equal(t, 32598.774286, n)
-	n, err = consumerRate("start.time, end.time, fetch.MB.sec, fetch.nMsg.sec\n2026-12-17 09:30:53:109, 2026-12-17 09:30:58:746, 110.0986, 115446.7790\n")
+	n, err = javatool.ConsumerRate("start.time, end.time, fetch.MB.sec, fetch.nMsg.sec\n2026-12-17 09:30:53:109, 2026-12-17 09:30:58:746, 110.0986, 115446.7790\n")
 	require.NoError(t, err)
 	require.Equal(t, 115446.779, n)
 	for _, bad := range []string{"", "no such topic\n", "start.time, fetch.nMsg.sec\n"} {
 		_, err := lastNumber(rdkafkaRate, bad)
 		require.Error(t, err)
-		_, err = consumerRate(bad)
+		_, err = javatool.ConsumerRate(bad)
 		require.Error(t, err)
 	}
 }

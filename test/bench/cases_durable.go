@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kbroker/kbroker/test/bench/javatool"
 	"github.com/kbroker/kbroker/test/bench/kcat"
 	"github.com/kbroker/kbroker/test/internal/loopdisk"
 	"github.com/kbroker/kbroker/test/internal/slowdisk"
@@ -98,10 +99,10 @@ func (s durableSetup) run(e *env) (out rows, err error) {
 		return nil, fmt.Errorf("-cells: %w", err)
 	}
 	t := &durableTrial{env: e, setup: s, keyed: filepath.Join(e.dir, "keyed records")}
-	if t.tool, err = startPerfTool(e.ctx, e.dir, "ProducerPerformance"); err != nil {
+	if t.tool, err = javatool.Start(e.ctx, e.dir, "ProducerPerformance"); err != nil {
 		return nil, err
 	}
-	defer t.tool.stop()
+	defer t.tool.Stop()
 	if err := errors.Join(kcat.Install(e.ctx), kcat.WriteRecords(t.keyed, durableRecordBytes, e.scaled(maxDurableRecords))); err != nil {
 		return nil, err
 	}
@@ -110,7 +111,8 @@ func (s durableSetup) run(e *env) (out rows, err error) {
 	err = t.withClusters(e.brokers(), map[kind]*cluster{}, func() error {
 		for _, l := range slices.DeleteFunc(slices.Clone(durableLoads), func(l durableLoad) bool { return !match.MatchString(l.name) }) {
 			measured, err := t.rates(l)
-			if out = append(out, measured...); err != nil {
+			out = append(out, measured...)
+			if err != nil {
 				return fmt.Errorf("%s: %w", l.name, err)
 			}
 		}
@@ -127,7 +129,7 @@ func (s durableSetup) run(e *env) (out rows, err error) {
 type durableTrial struct {
 	env   *env
 	setup durableSetup
-	tool  *perfTool
+	tool  *javatool.Repeated
 	// keyed is the file with kcat's records.
 	keyed string
 	on    map[kind]*mixCluster
@@ -256,7 +258,7 @@ func (t *durableTrial) round(l durableLoad, r *durableRunner, purpose string, le
 	err = e.withEmptyTopic(t.on[r.software], l.partitions, configs, func(c *cluster) error {
 		s, err := e.measure(c, func() (int64, error) { return int64(records) * durableRecordBytes, t.send(l, c, records) })
 		r.rate = float64(records) / s.wall.Seconds()
-		result.rate, result.cpuPerGB = r.rate, s.cpuPerGB()
+		result.Rate, result.cpuPerGB = r.rate, s.cpuPerGB()
 		fmt.Fprintf(os.Stderr, "%s, %s, %s, flush.messages=1 %t, %s: %.1f MB/s and %.2f CPU-s/GB in %.1fs\n", t.setup.name(), l.name,
 			r.software, r.flush, purpose, s.mbPerSecond(), s.cpuPerGB(), s.wall.Seconds())
 		return err
@@ -268,9 +270,9 @@ func (t *durableTrial) send(l durableLoad, c *cluster, records int) error {
 	if !l.java {
 		return kcat.ProduceFile(t.env.ctx, c.leader.addr, c.topic, t.keyed, records)
 	}
-	printed, err := t.tool.run(producerArguments(c.leader.addr, c.topic, records, []string{"--record-size", fmt.Sprint(durableRecordBytes)}))
+	printed, err := t.tool.Run(producerArguments(c.leader.addr, c.topic, records, []string{"--record-size", fmt.Sprint(durableRecordBytes)}))
 	if err == nil {
-		_, err = parseSummary(printed, records)
+		_, err = javatool.ParseSummary(printed, records)
 	}
 	return err
 }

@@ -9,8 +9,11 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
+
+	"github.com/kbroker/kbroker/test/bench/javatool"
 )
 
 // These cases run kafka-producer-perf-test as fast as it can against kbroker, the yardstick and the prototype, which take turns.
@@ -96,7 +99,7 @@ func (c speedCell) arguments(payloads, trustStore string) []string {
 
 // speedRound is the result of one run of the tool.
 type speedRound struct {
-	toolSummary
+	javatool.Summary
 	cpuPerGB float64
 }
 
@@ -132,11 +135,11 @@ func speedRows(name string, rounds map[kind][]speedRound) rows {
 		target = 0
 	}
 	return rows{
-		complete(row{what: rateMeasure, unit: "records/s"}, func(r speedRound) float64 { return r.rate }),
+		complete(row{what: rateMeasure, unit: "records/s"}, func(r speedRound) float64 { return r.Rate }),
 		complete(row{what: cpuMeasure, unit: "CPU-s/GB", lower: true, kafkaTarget: target, bareTarget: bareTarget},
 			func(r speedRound) float64 { return r.cpuPerGB }),
-		complete(row{what: meanMeasure, unit: "ms", lower: true}, func(r speedRound) float64 { return r.meanLatency }),
-		complete(row{what: p99Measure, unit: "ms", lower: true}, func(r speedRound) float64 { return r.p99Latency }),
+		complete(row{what: meanMeasure, unit: "ms", lower: true}, func(r speedRound) float64 { return r.MeanLatency }),
+		complete(row{what: p99Measure, unit: "ms", lower: true}, func(r speedRound) float64 { return r.P99Latency }),
 	}
 }
 
@@ -148,10 +151,10 @@ func stoppedImproving(rounds []speedRound) bool {
 	}
 	best := rounds[0]
 	for _, r := range rounds[:split] {
-		best.rate, best.cpuPerGB = max(best.rate, r.rate), min(best.cpuPerGB, r.cpuPerGB)
+		best.Rate, best.cpuPerGB = max(best.Rate, r.Rate), min(best.cpuPerGB, r.cpuPerGB)
 	}
 	return !slices.ContainsFunc(rounds[split:], func(r speedRound) bool {
-		return r.rate > best.rate*steadyGain || r.cpuPerGB*steadyGain < best.cpuPerGB
+		return r.Rate > best.Rate*steadyGain || r.cpuPerGB*steadyGain < best.cpuPerGB
 	})
 }
 
@@ -172,11 +175,11 @@ func (e *env) atFullSpeed(nodes int) (out rows, err error) {
 		return nil, err
 	}
 	e.nodes, e.prototypeFlags = nodes, []string{"-decode", "-partitions", fmt.Sprint(fullSpeedPartitions)}
-	tool, err := startPerfTool(e.ctx, e.dir, "ProducerPerformance")
+	tool, err := javatool.Start(e.ctx, e.dir, "ProducerPerformance")
 	if err != nil {
 		return nil, err
 	}
-	defer tool.stop()
+	defer tool.Stop()
 	err = e.withBothClusters(func(both map[kind]*cluster) error {
 		on := forMixes(both, client)
 		for _, c := range cells {
@@ -199,7 +202,7 @@ func (e *env) atFullSpeed(nodes int) (out rows, err error) {
 type speedTrial struct {
 	env      *env
 	cell     speedCell
-	tool     *perfTool
+	tool     *javatool.Repeated
 	on       map[kind]*mixCluster
 	payloads string
 	// rates has the records per second of each kind's last round.
@@ -207,7 +210,7 @@ type speedTrial struct {
 }
 
 func (t *speedTrial) run() (rows, error) {
-	if err := os.WriteFile(t.payloads, jsonPayloads(t.cell.size), 0o644); err != nil {
+	if err := os.WriteFile(t.payloads, javatool.JSONPayloads(t.cell.size), 0o644); err != nil {
 		return nil, err
 	}
 	name := t.cell.name()
@@ -280,14 +283,14 @@ func (t *speedTrial) round(k kind, purpose string, length time.Duration) (r spee
 			address = c.leader.tlsAddr
 		}
 		s, err := e.measure(c, func() (int64, error) {
-			printed, err := t.tool.run(producerArguments(address, c.topic, records, t.cell.arguments(t.payloads, e.trustStore())))
+			printed, err := t.tool.Run(producerArguments(address, c.topic, records, t.cell.arguments(t.payloads, e.trustStore())))
 			if err == nil {
-				r.toolSummary, err = parseSummary(printed, records)
+				r.Summary, err = javatool.ParseSummary(printed, records)
 			}
 			return bytes, err
 		})
-		r.cpuPerGB, t.rates[k] = s.cpuPerGB(), r.rate
-		fmt.Fprintf(os.Stderr, "%s, %s, %s: %.0f records/s and %.2f CPU-s/GB in %.1fs\n", t.cell.name(), k, purpose, r.rate, r.cpuPerGB, s.wall.Seconds())
+		r.cpuPerGB, t.rates[k] = s.cpuPerGB(), r.Rate
+		fmt.Fprintf(os.Stderr, "%s, %s, %s: %.0f records/s and %.2f CPU-s/GB in %.1fs\n", t.cell.name(), k, purpose, r.Rate, r.cpuPerGB, s.wall.Seconds())
 		return err
 	})
 	return r, err
@@ -328,4 +331,16 @@ func (e *env) withEmptyTopic(on *mixCluster, partitions int, configs map[string]
 		}
 		return nil
 	})
+}
+
+// payloadsName, as the first argument, makes this program print the records of the compressed cells.
+const payloadsName = "payloads"
+
+func printPayloads(args []string) error {
+	size, err := strconv.Atoi(strings.Join(args, " "))
+	if err != nil || size < 100 || size > 10_000 {
+		return errors.New("payloads takes the size of a record, from 100 to 10000 bytes")
+	}
+	_, err = os.Stdout.Write(javatool.JSONPayloads(size))
+	return err
 }

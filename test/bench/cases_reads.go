@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kbroker/kbroker/test/bench/javatool"
 	"github.com/kbroker/kbroker/test/bench/yardsticks"
 )
 
@@ -55,7 +56,7 @@ type readTrial struct {
 	env *env
 	on  map[kind]*mixCluster
 	// tools has a JVM for each group.
-	tools []*perfTool
+	tools []*javatool.Repeated
 }
 
 func readSide(e *env) (out rows, err error) {
@@ -70,7 +71,7 @@ func readSide(e *env) (out rows, err error) {
 	t := &readTrial{env: e}
 	defer func() {
 		for _, tool := range t.tools {
-			tool.stop()
+			tool.Stop()
 		}
 	}()
 	err = e.withBothClusters(func(both map[kind]*cluster) error {
@@ -97,7 +98,7 @@ func (t *readTrial) run(c readCell) (row, error) {
 	e := t.env
 	result := row{id: readSideID, what: c.name + cpuMeasure, unit: "CPU-s/GB", lower: true, kafkaTarget: shareOfKafka}
 	for len(t.tools) < c.groups {
-		tool, err := startPerfTool(e.ctx, e.dir, "ConsumerPerformance")
+		tool, err := javatool.Start(e.ctx, e.dir, "ConsumerPerformance")
 		if err != nil {
 			return result, err
 		}
@@ -184,7 +185,7 @@ func (t *readTrial) readBacklog(c readCell, on *mixCluster) (sample, error) {
 		for _, tool := range t.tools[:c.groups] {
 			args := []string{"--topic", c.topic(), "--group", on.newName(), "--num-records", fmt.Sprint(records), "--timeout", "120000"}
 			groups.Go(func() error {
-				printed, err := tool.run(append(args, connection...))
+				printed, err := tool.Run(append(args, connection...))
 				if err != nil {
 					return err
 				}

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/kbroker/kbroker/test/bench/host"
 	"github.com/kbroker/kbroker/test/bench/rawclient"
 )
 
@@ -64,16 +65,16 @@ func tails(e *env) (rows, error) {
 	var full series
 	err = e.inTurn(e.brokers(), func(k kind) error {
 		return e.withNewCluster(k, func(c *cluster) error {
-			host := &sharedHost{patience: *patience}
-			rate, err := e.startAndMeasureFullRate(c, host)
+			shared := &host.Shared{Patience: *patience}
+			rate, err := e.startAndMeasureFullRate(c, shared)
 			if err != nil {
 				return err
 			}
 			full.add(k, rate)
 			for i, d := range list {
 				for r, perSecond := range []float64{steadyRate, 0.6 * rate} {
-					s, err := host.calmest(func() (tailSample, error) {
-						return e.disturb(c, d, time.Duration(float64(time.Second)/perSecond), host)
+					s, err := host.Calmest(shared, tailSample.stolenShare, func() (tailSample, error) {
+						return e.disturb(c, d, time.Duration(float64(time.Second)/perSecond), shared)
 					})
 					if err != nil {
 						return fmt.Errorf("%s: %w", d.name, err)
@@ -121,7 +122,7 @@ func tailRows(list []disturbance, figures []tailFigures) (out rows) {
 }
 
 // startAndMeasureFullRate returns the requests per second of one client. It repeats the load until the rate stops rising, which warms a JVM up.
-func (e *env) startAndMeasureFullRate(c *cluster, host *sharedHost) (rate float64, err error) {
+func (e *env) startAndMeasureFullRate(c *cluster, shared *host.Shared) (rate float64, err error) {
 	if err := c.start(e.ctx); err != nil {
 		return 0, err
 	}
@@ -131,7 +132,7 @@ func (e *env) startAndMeasureFullRate(c *cluster, host *sharedHost) (rate float6
 	}
 	count := max(5000, e.scaled(50_000))
 	for before := -1.0; rate > 1.1*before; {
-		host.awaitCalm()
+		shared.AwaitCalm()
 		begin := time.Now()
 		if _, err := produceRaw(t.leader.addr, t.topic, rawclient.Batch(replicatedRecord, replicatedRecord), count, rawclient.ClientWindow); err != nil {
 			return 0, err
@@ -189,7 +190,7 @@ func (t *trial) end() (err error) {
 }
 
 // disturb measures the writes that are due while a disturbance lasts.
-func (e *env) disturb(c *cluster, d disturbance, every time.Duration, host *sharedHost) (s tailSample, err error) {
+func (e *env) disturb(c *cluster, d disturbance, every time.Duration, shared *host.Shared) (s tailSample, err error) {
 	t := &trial{env: e, cluster: c}
 	if err := t.begin(); err != nil {
 		return s, err
@@ -202,15 +203,15 @@ func (e *env) disturb(c *cluster, d disturbance, every time.Duration, host *shar
 	if err := e.warmMemory(); err != nil {
 		return s, err
 	}
-	host.awaitCalm()
+	shared.AwaitCalm()
 	var over atomic.Bool
 	ended, late := make(chan error, 1), make(chan []time.Duration, 1)
 	go func() {
 		time.Sleep(steadyWarm * every)
-		go func() { late <- timerLateness(&over) }()
-		begin, stolen := time.Now(), stolenTime()
+		go func() { late <- host.TimerLateness(&over) }()
+		begin, stolen := time.Now(), host.StolenTime()
 		err := run()
-		s.took, s.stolen = time.Since(begin), stolenTime()-stolen
+		s.took, s.stolen = time.Since(begin), host.StolenTime()-stolen
 		ended <- err
 		over.Store(true)
 	}()

@@ -1,20 +1,16 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kbroker/kbroker/test/bench/javatool"
 	"github.com/kbroker/kbroker/test/compat/kafka"
 	"github.com/kbroker/kbroker/test/compat/librdkafka"
 )
@@ -113,7 +109,7 @@ func javaProduce(ctx context.Context, c *cluster, acks string, size, count int) 
 // javaPerformance sends records as fast as Apache Kafka's producer can.
 func javaPerformance(ctx context.Context, c *cluster, size, count int, more ...string) (float64, error) {
 	more = append([]string{"--record-size", fmt.Sprint(size)}, more...)
-	out, err := javaTool(ctx, "ProducerPerformance", producerArguments(c.leader.addr, c.topic, count, more)...)
+	out, err := javatool.Run(ctx, "ProducerPerformance", producerArguments(c.leader.addr, c.topic, count, more)...)
 	if err != nil {
 		return 0, err
 	}
@@ -126,43 +122,9 @@ func producerArguments(address, topic string, count int, more []string) []string
 }
 
 func javaConsume(ctx context.Context, c *cluster, count int) (float64, error) {
-	out, err := javaTool(ctx, "ConsumerPerformance", "--bootstrap-server", c.leader.addr, "--topic", c.topic, "--num-records", fmt.Sprint(count))
+	out, err := javatool.Run(ctx, "ConsumerPerformance", "--bootstrap-server", c.leader.addr, "--topic", c.topic, "--num-records", fmt.Sprint(count))
 	if err != nil {
 		return 0, err
 	}
-	return consumerRate(out)
-}
-
-// consumerRate reads the last column of ConsumerPerformance: records per second, without the time of the rebalance.
-func consumerRate(out string) (float64, error) {
-	lines := strings.Split(strings.TrimSpace(out), "\n")
-	columns := strings.Split(lines[len(lines)-1], ", ")
-	rate, err := strconv.ParseFloat(columns[len(columns)-1], 64)
-	if err != nil {
-		return 0, fmt.Errorf("no rate is printed: %s", out)
-	}
-	return rate, nil
-}
-
-// javaCommand prepares a class as Apache Kafka's scripts run its tools, with the optimizing JIT compiler.
-func javaCommand(ctx context.Context, classpath, class string, args ...string) *exec.Cmd {
-	// The tools print their figures in the format of the locale.
-	flags := []string{"-Xmx512m", "-XX:+UseG1GC", "-Dlog4j2.level=ERROR", "-Duser.language=en", "-Duser.country=US", "-cp", classpath, class}
-	return kafka.Command(ctx, "java", append(flags, args...)...)
-}
-
-// javaTool runs one of Apache Kafka's tools.
-func javaTool(ctx context.Context, class string, args ...string) (string, error) {
-	libs, err := kafka.Install(ctx, kafka.DefaultVersion)
-	if err != nil {
-		return "", err
-	}
-	cmd := javaCommand(ctx, filepath.Join(libs, "*"), "org.apache.kafka.tools."+class, args...)
-	var said bytes.Buffer
-	cmd.Stderr = &said
-	out, err := cmd.Output()
-	if err != nil {
-		err = errors.Join(err, errors.New(said.String()))
-	}
-	return string(out), err
+	return javatool.ConsumerRate(out)
 }

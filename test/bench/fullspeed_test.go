@@ -1,17 +1,17 @@
 package main
 
 import (
-	"bytes"
-	"encoding/json"
 	"path/filepath"
 	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/test/bench/javatool"
 )
 
 func roundOf(rate, cpu float64) speedRound {
-	return speedRound{toolSummary{rate: rate, meanLatency: 1.5, p99Latency: 7}, cpu}
+	return speedRound{javatool.Summary{Rate: rate, MeanLatency: 1.5, P99Latency: 7}, cpu}
 }
 
 func cellRows(name string, ours, theirs, bare speedRound) rows {
@@ -28,21 +28,12 @@ func TestKafkaIsWarmWhenNeitherRateNorCPUImproves(t *testing.T) {
 }
 
 func TestARoundCountsOnlyWithAllItsRecords(t *testing.T) {
-	summary, err := parseSummary(producerOutput, 500_000)
+	summary, err := javatool.ParseSummary(producerOutput, 500_000)
 	require.NoError(t, err)
-	require.Equal(t, toolSummary{rate: 32598.774286, meanLatency: 927.11, p99Latency: 1568}, summary)
+	require.Equal(t, javatool.Summary{Rate: 32598.774286, MeanLatency: 927.11, P99Latency: 1568}, summary)
 	for _, records := range []int{500_001, 94_529} {
-		_, err = parseSummary(producerOutput, records)
+		_, err = javatool.ParseSummary(producerOutput, records)
 		require.ErrorContains(t, err, "has not sent all")
-	}
-}
-
-func TestPayloadsAreJSONOfTheExactSize(t *testing.T) {
-	for _, size := range []int{100, 1000} {
-		for line := range bytes.Lines(jsonPayloads(size)) {
-			require.Len(t, line, size+1)
-			require.True(t, json.Valid(line))
-		}
 	}
 }
 

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kbroker/kbroker/test/bench/javatool"
 )
 
 const (
@@ -51,7 +53,7 @@ func newTable(ctx context.Context, on cluster, topic string, load tableLoad, con
 	}
 	t := &keyedTable{keyedLog: &keyedLog{cluster: &on, keys: load.keys, value: []byte("-")}, load: load, random: rand.New(rand.NewPCG(1, 2))}
 	if load.valueBytes == rowBytes {
-		t.rows = bytes.Split(bytes.TrimSpace(jsonPayloads(rowBytes)), []byte("\n"))
+		t.rows = bytes.Split(bytes.TrimSpace(javatool.JSONPayloads(rowBytes)), []byte("\n"))
 	}
 	options := []kgo.Opt{kgo.ManualFlushing(), kgo.ProducerBatchCompression(load.codec)}
 	if load.transactional {

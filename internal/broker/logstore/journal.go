@@ -283,7 +283,8 @@ func (w *journalWriter) write() error {
 	began = time.Now() // The creation of a file says nothing of the next sync.
 	err := w.out.Append(&w.group)
 	w.written = time.Now()
-	if w.writes.synced(w.written.Sub(began)); w.limited != nil {
+	w.writes.synced(w.written.Sub(began))
+	if w.limited != nil {
 		w.limit.observe(w.limited.name.Topic, began, w.written)
 	}
 	return err

@@ -63,7 +63,8 @@ func (j *dirJournal) forgetLocked(f *journalFile) {
 // usesLocked returns the files, and the previous uses whose entries they may still have.
 func (j *dirJournal) usesLocked() (uses []*journalFile) {
 	for _, f := range j.mu.files {
-		if uses = append(uses, f); f.previous != nil {
+		uses = append(uses, f)
+		if f.previous != nil {
 			uses = append(uses, f.previous)
 		}
 	}
@@ -79,5 +80,5 @@ func (j *dirJournal) hurry(f *journalFile) {
 }
 
 func (f *journalFile) isHurried() bool {
-	return f.hurried.Load() || f.previous != nil && f.previous.hurried.Load()
+	return f.hurried.Load() || (f.previous != nil && f.previous.hurried.Load())
 }

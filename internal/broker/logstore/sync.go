@@ -54,7 +54,8 @@ func (l *Log) RequestSync() {
 	}
 	j := state.dir.journal
 	isLast := l.sync.requestedEnd.Swap(tail.End) != tail.End && j.writes.arrive()
-	if j.request(l); isLast {
+	j.request(l)
+	if isLast {
 		j.requested.Wake()
 	}
 }

@@ -13,7 +13,7 @@ import (
 // keepKafkasFlushes writes Kafka's default down for the cluster, so that the end of a takeover does not slow its producers unannounced.
 // If a broker has a value of its own, that default would override it and sync less than before, so the cluster is left as it is.
 func keepKafkasFlushes(ctx context.Context, r *command.Remote, a *admin.Client) error {
-	given, err := a.FlushMessagesOfBrokers(ctx)
+	given, err := admin.FlushMessagesOfBrokers(ctx, a)
 	if err != nil {
 		return err
 	}

@@ -66,7 +66,8 @@ func (g *Group) Last(n int) []byte { return g.buf[len(g.buf)-n:] }
 
 // finish returns the blocks of a group that has entries.
 func (g *Group) finish(f Format, salt uint64) []byte {
-	if g.buf = append(g.buf, endByte); f == Stamped {
+	g.buf = append(g.buf, endByte)
+	if f == Stamped {
 		g.buf = stamp(g.buf, salt)
 	}
 	binary.BigEndian.PutUint64(g.buf, salt)

@@ -49,6 +49,7 @@ func TestAScriptCanTellThatAListIsIncomplete(t *testing.T) {
 		c.ExpectCommand(0, "produce t --partition 0 --key-separator :")
 		c.Nodes[3].Kill(1, 100)
 		c.ExpectCommand(command.ExitIncomplete, "group list --json", `"group": "g"`, "the list may be incomplete")
+		c.ExpectCommand(command.ExitIncomplete, "logdir list --json", "the list may be incomplete")
 		c.ExpectCommand(command.ExitIncomplete, "transaction list --json", "null")
 		c.ExpectCommand(0, "topic list", "at least ")
 		c.ExpectCommand(0, "topic list --json", `"bytes": -1, "atLeast": { "bytes": `)

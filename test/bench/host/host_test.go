@@ -1,4 +1,4 @@
-package main
+package host
 
 import (
 	"testing"
@@ -23,14 +23,14 @@ func TestMeasurementsAreChosenByStolenTimeAlone(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				runs := 0
-				s, err := (&sharedHost{patience: c.patience}).calmest(func() (tailSample, error) {
+				s, err := Calmest(&Shared{Patience: c.patience}, func(run int) float64 { return float64(c.stolen[run]) / 1000 }, func() (int, error) {
 					time.Sleep(time.Second)
 					runs++
-					return tailSample{latencies: []time.Duration{time.Duration(runs - 1)}, took: time.Second, stolen: c.stolen[runs-1] * time.Millisecond}, nil
+					return runs - 1, nil
 				})
 				require.NoError(t, err)
 				require.Equal(t, c.runs, runs)
-				require.EqualValues(t, c.taken, s.latencies[0])
+				require.Equal(t, c.taken, s)
 			})
 		})
 	}

@@ -99,12 +99,16 @@ func padded(req kmsg.Request, n int) kmsg.Request {
 }
 
 // waitForever answers Metadata at once, and other requests when their context ends.
-func waitForever(ctx context.Context, a *api.API, r *api.Request, reply func(api.Reply)) {
+func (s *fakeService) waitForever(ctx context.Context, a *api.API, r *api.Request, reply func(api.Reply)) {
 	switch kmsg.Key(a.Key) {
 	case kmsg.Metadata:
 		echo(ctx, a, r, reply)
 	case kmsg.Produce, kmsg.Fetch, kmsg.ShareFetch:
-		context.AfterFunc(ctx, func() { echo(ctx, a, r, reply) })
+		s.lateAnswers.Add(1)
+		context.AfterFunc(ctx, func() {
+			defer s.lateAnswers.Done()
+			echo(ctx, a, r, reply)
+		})
 	default:
 		<-ctx.Done()
 		echo(ctx, a, r, reply)
@@ -130,7 +134,7 @@ func TestWaitingRequestsKeepNobodyFromMemory(t *testing.T) { // server.S11
 		t.Run(key.Name(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := start(t, func(c *config.Config) { c.Sockets.QueuedRequestBytes = size })
-				f.service.serve = waitForever
+				f.service.serve = f.service.waitForever
 				f.clients.waiting = newBudget(3*size + size/2)
 				other, otherFrame := f.pipes.dial(t, "10.0.0.2"), encode(1, padded(metadataRequest(), size))
 				var answered atomic.Int32
@@ -162,7 +166,7 @@ func TestWaitingRequestsKeepNobodyFromMemory(t *testing.T) { // server.S11
 func TestRequestBehindAWaitingOneHoldsNoMemory(t *testing.T) { // server.S11
 	synctest.Test(t, func(t *testing.T) {
 		f := start(t, func(c *config.Config) { c.Sockets.QueuedRequestBytes = 100_000 })
-		f.service.serve = waitForever
+		f.service.serve = f.service.waitForever
 		c, large := f.pipes.dial(t, "10.0.0.1"), encode(2, padded(metadataRequest(), 100_000))
 		send(t, c, 1, padded(kmsg.NewPtrFetchRequest(), 0))
 		go func() { _, _ = c.Write(large) }()

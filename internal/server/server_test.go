@@ -25,6 +25,10 @@ import (
 
 // fakeService answers as a test tells it to.
 type fakeService struct {
+	// lateAnswers counts the answers that come from the service's own goroutines. Shutdown does not wait for those, and a request
+	// keeps its memory until it is answered.
+	lateAnswers sync.WaitGroup
+
 	table *api.Table
 	serve func(ctx context.Context, a *api.API, r *api.Request, reply func(api.Reply))
 }
@@ -132,6 +136,7 @@ func start(t testing.TB, change func(*config.Config), more ...Listener) *fixture
 		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 		defer cancel()
 		require.NoError(t, f.Shutdown(ctx))
+		f.service.lateAnswers.Wait()
 		n, bytes := f.inFlight(t)
 		require.Zero(t, n, "requests left in flight")
 		require.Zero(t, bytes)

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"errors"
+	"maps"
 	"slices"
 
 	"go.uber.org/zap"
@@ -15,9 +16,28 @@ import (
 // errKafkaTier is about a topic that Apache Kafka's controllers have tiered. Only kbroker's give a topic a tier of its own.
 var errKafkaTier = errors.New("the topic uses the tiered storage of Apache Kafka, which kbroker cannot read")
 
+// parsedTopic is the result of config.StoredTopic, with its arguments.
+type parsedTopic struct {
+	defaults  *config.Config
+	overrides map[string]string
+	config    *config.Topic
+}
+
+// parseTopic reuses its last result, because parsing is slow and most topics have only the min.insync.replicas that the controller gives them.
+func (b *Broker) parseTopic(defaults *config.Config, overrides map[string]string) (*config.Topic, error) {
+	if last := b.lastParsed.Load(); last != nil && last.defaults == defaults && maps.Equal(last.overrides, overrides) {
+		return last.config, nil
+	}
+	cfg, err := defaults.StoredTopic(overrides)
+	if err == nil && len(overrides) > 0 { // Topics without overrides share one value anyway.
+		b.lastParsed.Store(&parsedTopic{defaults, overrides, cfg})
+	}
+	return cfg, err
+}
+
 func (b *Broker) topicConfig(img *metadata.Image, topic string) (*config.Topic, error) {
 	defaults := b.topicDefaults.Load()
-	cfg, err := defaults.StoredTopic(settings.WithSharedRetention(defaults, img, topic))
+	cfg, err := b.parseTopic(defaults, settings.WithSharedRetention(defaults, img, topic))
 	if err == nil && cfg.Tier.Enabled {
 		if t := img.Topic(topic); t != nil && !t.Tiered() {
 			return nil, errKafkaTier

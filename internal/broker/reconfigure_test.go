@@ -85,3 +85,22 @@ func TestFetcherCountAppliesToFollowedPartitions(t *testing.T) {
 		}
 	})
 }
+
+func TestTopicsWithEqualOverridesAreParsedOnce(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, 1)
+		for _, name := range []string{"a", "b"} {
+			c.createTopic(name, []int32{1}, "min.insync.replicas", "2")
+		}
+		c.createTopic("other", []int32{1}, "min.insync.replicas", "3")
+		n := c.nodes[1]
+		require.Same(t, n.replica("a").log().Config(), n.replica("b").log().Config())
+		require.EqualValues(t, 3, n.replica("other").log().Config().MinInsyncReplicas)
+
+		c.setBrokers("log.retention.ms", "60000")
+		time.Sleep(time.Second)
+		for _, name := range []string{"a", "b", "other"} {
+			require.Equal(t, time.Minute, n.replica(name).log().Config().Retention, name)
+		}
+	})
+}

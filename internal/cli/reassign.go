@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"strconv"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/admin/balancer"
@@ -52,12 +54,31 @@ func reassignPlan(o command.Options) *cobra.Command {
 			return obstacles(p)
 		}
 		m.measure(c.Context(), p)
+		if *factor > 1 && len(p.Moves) > 0 {
+			m.warnOfNoSpareReplica(c.Context(), topics, *factor)
+		}
 		if err := m.showProposal(p); err != nil || len(p.Moves) == 0 || m.JSON {
 			return err
 		}
 		return output.Say(m.Err, "nothing was changed; --json writes the plan for kbroker reassign start")
 	}
 	return c
+}
+
+// warnOfNoSpareReplica names the topics that would need all their replicas for a write. A topic with three replicas gets
+// min.insync.replicas=2 by default, so its owner may not know of that value when lowering the factor to 2.
+func (m *mover) warnOfNoSpareReplica(ctx context.Context, topics []string, factor int) {
+	const key = "min.insync.replicas"
+	_ = m.Ask(ctx, func(ctx context.Context, a *admin.Client) error { // A plan needs no permission to read configs.
+		found, err := a.Configs(ctx, admin.ConfigQuery{Type: kmsg.ConfigResourceTypeTopic, Names: topics, Keys: []string{key}})
+		for _, topic := range topics {
+			if n, _ := strconv.Atoi(admin.ConfigValues(found[topic])[key]); n >= factor {
+				m.Warnf("warning: %s has %s=%d, so writes with acks=all will fail whenever one of its brokers restarts; "+
+					"'kbroker topic alter %[1]s -c %[2]s=%[4]d' lowers that", topic, key, n, factor-1)
+			}
+		}
+		return err
+	})
 }
 
 func reassignStart(o command.Options) *cobra.Command {

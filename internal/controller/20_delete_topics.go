@@ -7,6 +7,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/metadata/protection"
+	"github.com/kbroker/kbroker/internal/metadata/settings"
 )
 
 // deleteTopics answers DeleteTopics (key 20): by name up to version 5, by name or id from version 6.
@@ -59,7 +60,7 @@ func (v *view) deleteTopics(req *kmsg.DeleteTopicsRequest) decision {
 		answered[key] = true
 		if err == nil {
 			records = append(records, &metadata.RemoveTopicRecord{ID: t.ID})
-			records = append(records, v.deleteTier(t, v.cfg.Tier.DeleteDelay)...)
+			records = append(records, v.deleteTier(t, settings.TierDeleteDelay(v.cfg, v.img, t))...)
 		}
 		resp.Topics = append(resp.Topics, out)
 	}

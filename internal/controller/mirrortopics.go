@@ -14,6 +14,7 @@ import (
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/metadata/mirrorapi"
 	"github.com/kbroker/kbroker/internal/metadata/protection"
+	"github.com/kbroker/kbroker/internal/metadata/settings"
 	"github.com/kbroker/kbroker/protocol"
 )
 
@@ -122,7 +123,7 @@ func (c *mirrorChange) prune(topics []model.UUID) error {
 			}
 			deleted[id], c.result.Topics = true, append(c.result.Topics, t.Name)
 			c.add(&metadata.RemoveTopicRecord{ID: id})
-			c.add(c.v.deleteTier(t, c.v.cfg.Tier.DeleteDelay)...)
+			c.add(c.v.deleteTier(t, settings.TierDeleteDelay(c.v.cfg, c.v.img, t))...)
 		}
 	}
 	return c.noteSwitch()

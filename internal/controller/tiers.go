@@ -11,6 +11,7 @@ import (
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/metadata/settings"
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
@@ -99,7 +100,7 @@ func (v *view) switchTier(res metadata.ConfigResource, current, next map[string]
 	t := v.img.Topic(res.Name)
 	switch {
 	case t.Tiered():
-		delay := v.cfg.Tier.DeleteDelay // Earlier backups of the disks need the tier.
+		delay := settings.TierDeleteDelay(v.cfg, v.img, t) // Earlier backups of the disks need the tier.
 		if v.img.Feature(metadata.FeatureKbrokerVersion) < metadata.LevelTierAccess {
 			delay = 0 // Release 0.3.0 takes every kept tier for that of a deleted topic, and would save the topic twice.
 		}

@@ -24,7 +24,7 @@ var config = []entry{
 	{
 		Code: "retention-defaults-differ",
 		Meaning: "The brokers have different defaults for retention. A topic keeps whatever one of its brokers would keep, so disks can fill. " +
-			"For the offsets of groups, and below `kbroker.version` 9, the leader's value applies.",
+			"Below `kbroker.version` 9, the leader's value applies.",
 		Remedy: "Give all brokers the same value.",
 	},
 	{

@@ -73,7 +73,7 @@ func (r *Replica) Force(upTo int64) Forced {
 	now, log := time.Now(), r.log.Partition()
 	switch {
 	case !r.compacted():
-		return Forced{WaitsFor: "cleanup.policy to include compact on this broker"}
+		return Forced{WaitsFor: "cleanup.policy to include compact on all brokers of the topic"}
 	case log.Err() != nil:
 		return Forced{WaitsFor: "its log to come online: " + log.Err().Error()}
 	case !r.usable():

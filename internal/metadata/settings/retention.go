@@ -2,11 +2,14 @@ package settings
 
 import (
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/kbroker/kbroker/config"
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
@@ -22,6 +25,9 @@ var retentionKeys = []struct {
 	{"retention.bytes", "log.retention.bytes", higherLimit},
 	{"retention.ms", "log.retention.ms", higherLimit},
 }
+
+// These properties of a broker delay a deletion, and have no topic config.
+const offsetsRetentionKey, tierDeleteDelayKey = "offsets.retention.minutes", "remote.log.delete.delay.ms"
 
 func commonPolicy(a, b string) string {
 	onlyInOne := func(policy string) bool { return !strings.Contains(a, policy) || !strings.Contains(b, policy) }
@@ -47,7 +53,32 @@ func RetentionDefaults(c *config.Config) []metadata.TopicDefault {
 	for i, k := range retentionKeys {
 		defaults[i] = metadata.TopicDefault{Key: k.topic, Value: c.TopicDefault(k.topic)}
 	}
+	for _, key := range []string{offsetsRetentionKey, tierDeleteDelayKey} {
+		defaults = append(defaults, metadata.TopicDefault{Key: key, Value: *c.Value(key)}) // Both have a default.
+	}
 	return defaults
+}
+
+// OffsetsRetention returns how long the offsets of an idle group stay: as long as one of the brokers that store offsets would keep them.
+func OffsetsRetention(own *config.Config, img *metadata.Image) time.Duration {
+	return longestDelay(own.Offsets.Retention, img, img.Topic(model.GroupMetadataTopic), offsetsRetentionKey, time.Minute)
+}
+
+// TierDeleteDelay returns how long the bucket keeps a deleted tier: as long as this controller or one of the topic's brokers asks.
+func TierDeleteDelay(own *config.Config, img *metadata.Image, t *metadata.Topic) time.Duration {
+	return longestDelay(own.Tier.DeleteDelay, img, t, tierDeleteDelayKey, time.Millisecond)
+}
+
+// longestDelay raises a delay to the highest value of a property among the brokers of a topic, which may be nil.
+func longestDelay(delay time.Duration, img *metadata.Image, t *metadata.Topic, key string, unit time.Duration) time.Duration {
+	for b := range img.Brokers() {
+		text, _ := defaultOf(img, b, key, key)
+		n, err := strconv.ParseInt(strings.TrimSpace(text), 10, 64)
+		if other := min(time.Duration(n), math.MaxInt64/unit) * unit; err == nil && other > delay && t != nil && hasReplica(t, b.ID) {
+			delay = other
+		}
+	}
+	return delay
 }
 
 // WithSharedRetention returns the overrides of a topic, with more of them where the defaults of its brokers differ from those in own. The
@@ -80,8 +111,8 @@ func hasReplica(t *metadata.Topic, broker int32) bool {
 }
 
 // defaultOf applies the dynamic configs to what a broker has reported, so that they also count for a broker that is down.
-func defaultOf(img *metadata.Image, b *metadata.Broker, topicKey, brokerKey string) (value string, known bool) {
-	i := slices.IndexFunc(b.Defaults, func(d metadata.TopicDefault) bool { return d.Key == topicKey })
+func defaultOf(img *metadata.Image, b *metadata.Broker, reportedKey, brokerKey string) (value string, known bool) {
+	i := slices.IndexFunc(b.Defaults, func(d metadata.TopicDefault) bool { return d.Key == reportedKey })
 	if i < 0 {
 		return "", false
 	}

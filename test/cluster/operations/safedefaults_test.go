@@ -226,3 +226,37 @@ func TestLeaderWithLeaderAcksIsReplacedWhenItHasEnded(t *testing.T) {
 		})
 	}
 }
+
+func TestOffsetsExpireOnlyWhenAllTheirBrokersAllow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const wrong = "offsets.retention.minutes=1"
+		c := harness.NewCluster(t, harness.ThreeCombined, "offsets.retention.check.interval.ms=5000", "offsets.topic.num.partitions=1")
+		defer c.Close()
+		c.ExpectCommand(0, "topic create t")
+		c.CommitOffset("idle", "t", 7)
+		first := c.Coordinator("idle")
+		first.Restart(wrong)
+		c.ExpectCommand(0, "leader elect")
+		require.Equal(t, first.ID, c.Coordinator("idle").ID)
+		time.Sleep(90 * time.Second)
+		require.EqualValues(t, 7, c.CommittedOffset("idle", "t").At)
+
+		for _, id := range otherNodes(first.ID) {
+			c.Nodes[id].Restart(wrong)
+		}
+		time.Sleep(20 * time.Second)
+		require.NotContains(t, c.ExpectCommand(0, "group list"), "idle", "the new value applies at the end of the rolling restart")
+	})
+}
+
+func TestPlanForTwoReplicasSaysHowToKeepWritingDuringRestarts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := harness.NewCluster(t, harness.ThreeCombined)
+		defer c.Close()
+		c.ExpectCommand(0, "topic create t")
+		const plan, blocked = "reassign plan t --replication-factor ", "fail whenever one of its brokers restarts"
+		require.NotContains(t, c.ExpectCommand(0, plan+"1"), blocked)
+		c.Follow(c.ExpectCommand(0, plan+"2", blocked), "topic alter [^']+")
+		require.NotContains(t, c.ExpectCommand(0, plan+"2"), blocked)
+	})
+}

@@ -235,6 +235,20 @@ func restoreWithInterruptions(c *harness.Cluster, arguments string, fault memsto
 	return attempts
 }
 
+func TestDeletedTopicIsKeptAsLongAsOneOfItsBrokersAsks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := harness.NewClusterOnBucket(t, harness.NewBucket(), 2)
+		defer c.Close()
+		c.Nodes[1].Restart("remote.log.delete.delay.ms=3600000") // The controller's file lacks the line.
+		c.CreateTiered("events", 2, harness.UploadSoon)
+		c.AppendRecords("events", "a=1", "b=2")
+		time.Sleep(3 * time.Second)
+		c.ExpectCommand(0, "topic delete events")
+		time.Sleep(time.Minute)
+		c.ExpectCommand(0, "tier backups", "KEPT-UNTIL events")
+	})
+}
+
 // Dynamic keys: remote.log.delete.delay.ms
 func TestRestoreOfADeletedTopic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

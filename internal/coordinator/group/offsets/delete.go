@@ -8,6 +8,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
+	"github.com/kbroker/kbroker/internal/metadata/settings"
 )
 
 // Delete handles an OffsetDelete request. An error refuses the whole request. g is nil if the group does not exist.
@@ -53,7 +54,7 @@ func (s *Store) Expired(now time.Time, id string, g kind.Group) (records []coord
 	if !mayExpire {
 		return nil, !s.Has(id)
 	}
-	nowMs, retentionMs := now.UnixMilli(), s.env.Config().Offsets.Retention.Milliseconds()
+	nowMs, retentionMs := now.UnixMilli(), settings.OffsetsRetention(s.env.Config(), s.env.Image()).Milliseconds()
 	var keys []Key
 	all = true
 	for e := range s.Entries(id) {

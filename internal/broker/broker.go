@@ -99,7 +99,7 @@ type Broker struct {
 	// topicDefaults is the configuration in newest. Topics take their defaults from it and not from Config, because
 	// min.insync.replicas must change in step with the roles; see raiseMinInSync.
 	topicDefaults atomic.Pointer[config.Config]
-	lastParsed    atomic.Pointer[parsedTopic]
+	topicParser   topicParser
 	hidden        atomic.Pointer[hiddenImage] // caches the result of ImageForClients
 	// applying is held while the hosted replicas change, by Apply and by logWorkLoop.
 	applying sync.Mutex

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"sync/atomic"
 
 	"go.uber.org/zap"
 
@@ -23,21 +24,23 @@ type parsedTopic struct {
 	config    *config.Topic
 }
 
-// parseTopic reuses its last result, because parsing is slow and most topics have only the min.insync.replicas that the controller gives them.
-func (b *Broker) parseTopic(defaults *config.Config, overrides map[string]string) (*config.Topic, error) {
-	if last := b.lastParsed.Load(); last != nil && last.defaults == defaults && maps.Equal(last.overrides, overrides) {
+// topicParser reuses its last result, because parsing is slow and most topics have only the min.insync.replicas that the controller gives them.
+type topicParser struct{ last atomic.Pointer[parsedTopic] }
+
+func (p *topicParser) parse(defaults *config.Config, overrides map[string]string) (*config.Topic, error) {
+	if last := p.last.Load(); last != nil && last.defaults == defaults && maps.Equal(last.overrides, overrides) {
 		return last.config, nil
 	}
 	cfg, err := defaults.StoredTopic(overrides)
 	if err == nil && len(overrides) > 0 { // Topics without overrides share one value anyway.
-		b.lastParsed.Store(&parsedTopic{defaults, overrides, cfg})
+		p.last.Store(&parsedTopic{defaults, overrides, cfg})
 	}
 	return cfg, err
 }
 
 func (b *Broker) topicConfig(img *metadata.Image, topic string) (*config.Topic, error) {
 	defaults := b.topicDefaults.Load()
-	cfg, err := b.parseTopic(defaults, settings.WithSharedRetention(defaults, img, topic))
+	cfg, err := b.topicParser.parse(defaults, settings.WithSharedRetention(defaults, img, topic))
 	if err == nil && cfg.Tier.Enabled {
 		if t := img.Topic(topic); t != nil && !t.Tiered() {
 			return nil, errKafkaTier

@@ -35,8 +35,9 @@ type target interface {
 	close() error
 }
 
-// common holds the settings of every cluster. Retention is off because the batches in scripts have old timestamps.
-var common = map[string]string{"log.retention.ms": "-1"}
+// common holds the settings of every cluster. Retention is off because the batches in scripts have old timestamps. Kafka's default for
+// flushes is written down, because scripts describe it, and expect a write with acks=1 to be readable as soon as it is answered.
+var common = map[string]string{"log.retention.ms": "-1", "log.flush.interval.messages": "9223372036854775807"}
 
 func with(nodes int, settings map[string]string) map[string]string {
 	all := kafka.Defaults(nodes)

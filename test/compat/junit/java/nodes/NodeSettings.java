@@ -72,6 +72,8 @@ final class NodeSettings {
             values.putIfAbsent("default.replication.factor", "1");
             values.putIfAbsent("min.insync.replicas", "1");
         }
+        // They also expect a write with acks=1 to be readable at once. By default, kbroker shows it only after a sync.
+        values.putIfAbsent("log.flush.interval.messages", String.valueOf(Long.MAX_VALUE));
         // A test that turns off the share persister has no topic for share state, so it does not fit that to its one broker.
         if (values.getOrDefault("group.share.persister.class.name", "default").matches("|.*NoOp.*")) {
             for (String key : List.of("replication.factor", "min.isr", "num.partitions")) {

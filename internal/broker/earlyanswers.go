@@ -12,8 +12,8 @@ import (
 // committed it by the time of the answer. Programs rely on that: they write, and then ask for the end offset or delete up to it.
 // So those two requests first wait for the syncs of the writes that have been answered.
 
-// earlyAnswerPatience bounds that wait on a disk that hangs. The request then goes on with the present high watermark.
-const earlyAnswerPatience = 2 * time.Second
+// syncPatience bounds a wait for a sync that Kafka does not have. These two requests then go on with the present high watermark.
+const syncPatience = 2 * time.Second
 
 // earlyAnswers remembers how far a replica's writes were answered before their sync.
 type earlyAnswers struct{ end atomic.Int64 }
@@ -58,7 +58,7 @@ func (w *commitWaits) add(b *Broker, topic string, partition int32) {
 }
 
 func (w *commitWaits) await(ctx context.Context, loops *loop.Group) {
-	deadline := time.Now().Add(earlyAnswerPatience)
+	deadline := time.Now().Add(syncPatience)
 	for w.open.Load() > 0 && time.Now().Before(deadline) && loops.Sleep(ctx, time.Until(deadline), w.ended) {
 	}
 	for _, cancel := range w.cancels {

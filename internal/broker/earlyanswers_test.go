@@ -39,13 +39,15 @@ func TestRequestsAboutTheEndIncludeWhatAcksOneHasAnswered(t *testing.T) {
 		require.NoError(t, (<-n.produce("t", "c", 1, time.Minute)).err)
 		require.NoError(t, n.b.DeleteRecords(t.Context(), time.Minute, []DeleteRecordsPartition{{Topic: "t", Offset: 3}})[0].Err)
 
+		require.NoError(t, (<-n.produce("t", "d", -1, 0)).err, "a timeout of 0 is enough on Kafka")
+
 		time.Sleep(5 * time.Second)
 		sync, began = 5*time.Second, time.Now()
 		n.produce("t", "d", -1, time.Minute)
-		require.EqualValues(t, 3, end())
+		require.EqualValues(t, 4, end())
 		require.Zero(t, time.Since(began), "a write that has no answer yet delays nobody")
 		n.produce("t", "e", 1, time.Minute)
-		require.EqualValues(t, 3, end())
-		require.Equal(t, earlyAnswerPatience, time.Since(began))
+		require.EqualValues(t, 4, end())
+		require.Equal(t, syncPatience, time.Since(began))
 	})
 }

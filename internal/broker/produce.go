@@ -330,6 +330,8 @@ type produceOp struct {
 	held             wakeups
 	// codecBytes counts what has passed a codec since the last turn. Only Produce uses it.
 	codecBytes int
+	// replicates is set if some partition has followers in sync. Only Produce uses it.
+	replicates bool
 
 	// These are written before Produce releases its count, and read afterwards.
 	waits []producedWait
@@ -359,6 +361,7 @@ func (op *produceOp) await(r *replica, ap appended, i int, until writeGoal) {
 	}
 	op.waits = append(op.waits, producedWait{writeWait{r: r, until: until}, op, &op.results[i]})
 	w := &op.waits[len(op.waits)-1]
+	op.replicates = op.replicates || len(r.partitionState().ISR) > 1
 	op.pending.Add(1)
 	w.begin(ap.epoch, offsetWait{ap.end(), w})
 }
@@ -376,6 +379,9 @@ func (r *replica) afterAppend(err error) error {
 func (op *produceOp) startWaiting(ctx context.Context, timeout time.Duration) {
 	if len(op.waits) > 0 && op.pending.Load() > 1 {
 		op.parked.Add(1)
+		if !op.replicates { // Kafka has nothing to wait for here, so it answers even a request with a timeout of 0.
+			timeout = max(timeout, syncPatience)
+		}
 		expire := op.expire
 		op.timer = time.AfterFunc(timeout, expire)
 		op.stop = context.AfterFunc(ctx, expire)

@@ -98,7 +98,7 @@ func outlastShortage(t *testing.T, rule faultfs.Rule) (struck bool) {
 	shortage := n.faults.Add(rule)
 	c.createTopic("new", []int32{1, 2})
 	c.createTopic("alone", []int32{1})
-	require.NoError(t, n.move("moved", target))
+	refusedMove := n.move("moved", target) // If the journal has failed, its checkpoint has met the shortage too, and the log is offline.
 	b.write("led", "led", "followed", "moved", "new", "alone")
 	c.deleteTopic("deleted")
 	delete(b.acked, "deleted")
@@ -116,6 +116,11 @@ func outlastShortage(t *testing.T, rule faultfs.Rule) (struck bool) {
 	shortage.Remove()
 
 	time.Sleep(40 * time.Second)
+	if refusedMove != nil {
+		require.ErrorIs(t, refusedMove, kerr.KafkaStorageError)
+		require.NoError(t, n.move("moved", target))
+		time.Sleep(5 * time.Second)
+	}
 	require.Len(t, onlineDirs(n.b), 2)
 	require.Empty(t, n.b.Shortages())
 	require.Zero(t, n.metric("kbroker_log_dir_full"))

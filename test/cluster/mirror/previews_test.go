@@ -52,7 +52,7 @@ func TestNoPreviewChangesAnything(t *testing.T) {
 		arguments := prepareForPreviews(p)
 		state := func() []any {
 			return []any{
-				metadata.AppendBatch(nil, slices.Collect(imageOf(c).Records())), c.Expect(0, "topic describe t"),
+				metadata.AppendBatch(nil, slices.Collect(imageOf(c).Records())), c.Expect(0, "topic describe t table"),
 				c.CommittedOffset("g", "t").At, c.Nodes[1].Registry().Want(200, "GET /subjects", ""),
 			}
 		}
@@ -86,6 +86,8 @@ func prepareForPreviews(p *pair) map[string]string {
 	c.ExpectCommand(0, "reassign start t:0=1 t:1=1 t:2=1 t:3=1")
 	c.ExpectCommand(0, "produce t -p 0")
 	c.CommitOffset("g", "t", 1)
+	c.ExpectCommand(0, "topic create table -p 1 -r 1 -c cleanup.policy=compact")
+	c.AppendRecords("table", "a=1")
 	c.ExpectCommand(0, "acl create --allow-principal User:* --operation all --topic t")
 	c.ExpectCommand(0, "feature downgrade transaction.version=1")
 	c.ExpectCommand(0, "topic delete tiered")
@@ -112,5 +114,6 @@ func prepareForPreviews(p *pair) map[string]string {
 		"tier take-over":       "",
 		"topic delete":         "t",
 		"topic delete-records": "t --all",
+		"undo":                 "table --since -1h --until now",
 	}
 }

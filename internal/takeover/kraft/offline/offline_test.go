@@ -291,7 +291,7 @@ func TestImportKeepsThePlansOfLogsThatKafkaHasNotOpened(t *testing.T) {
 		"Kafka has skipped a stray":           {[]string{"u-0." + strings.Repeat("a", 32) + "-stray/" + summary}, false, false},
 	} {
 		o := kafkaNode(t, memfs.New(), 1, combined, 1)
-		plan, wal := "t-0/segments.plan", path.Base(journal.NewFile(o.FS, "/1/b", 1).Path())
+		plan, wal := "t-0/segments.plan", path.Base(journal.NewFile(o.FS, "/1/b", 1, journal.Stamped).Path())
 		for _, file := range append(c.files, plan, wal) {
 			put(t, o.FS, "/1/b/"+file, "")
 		}

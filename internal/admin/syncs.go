@@ -2,8 +2,10 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -15,24 +17,36 @@ const (
 )
 
 // FlushMessagesOfBrokers returns the brokers' values of FlushMessagesDefault, with the id of a broker that has each. The value is empty
-// for a broker on which nobody has set it.
+// for a broker on which nobody has set it. It fails only if no broker answers.
 func FlushMessagesOfBrokers(ctx context.Context, c *Client) (map[string]int32, error) {
 	brokers, err := c.Kadm.ListBrokers(ctx)
 	if err != nil {
 		return nil, err
 	}
-	given := map[string]int32{}
-	for _, b := range brokers {
-		entries, err := c.Config(ctx, kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(b.NodeID)), FlushMessagesDefault)
-		if err != nil {
-			return nil, fmt.Errorf("%s cannot be read: %w", FlushMessagesDefault, err)
+	ctx, cancel := HalfOfDeadline(ctx)
+	defer cancel()
+	entries, errs := make([][]ConfigEntry, len(brokers)), make([]error, len(brokers))
+	var asking sync.WaitGroup
+	for i, b := range brokers {
+		asking.Go(func() {
+			entries[i], errs[i] = c.Config(ctx, kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(b.NodeID)), FlushMessagesDefault)
+		})
+	}
+	asking.Wait()
+	values := map[string]int32{}
+	for i, b := range brokers {
+		if errs[i] != nil {
+			Lackf(c, "%s of broker %d is unknown: %v", FlushMessagesDefault, b.NodeID, errs[i])
 		}
-		for _, e := range entries {
+		for _, e := range entries[i] {
 			if e.Source == kmsg.ConfigSourceDefaultConfig {
 				e.Value = nil
 			}
-			given[OrEmpty(e.Value)] = b.NodeID
+			values[OrEmpty(e.Value)] = b.NodeID
 		}
 	}
-	return given, nil
+	if len(values) == 0 {
+		return nil, fmt.Errorf("no broker tells its %s: %w", FlushMessagesDefault, errors.Join(errs...))
+	}
+	return values, nil
 }

@@ -44,7 +44,7 @@ func TestANewTopicBeginsAtItsOwnBeginningAfterACrash(t *testing.T) {
 func TestTruncationLowersTheSavedRecoveryPoint(t *testing.T) {
 	for seed := range uint64(8) { // each leaves something else of what was not synced
 		run(t, func(t *testing.T) {
-			c := newCluster(t, 2)
+			c := newCluster(t, 2, unsynced)
 			c.createTopic("t", []int32{1, 2})
 			c.nodes[1].must("t", "a", "b")
 			c.setCut(2, 1, true)

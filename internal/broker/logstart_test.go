@@ -256,7 +256,7 @@ func TestAPowerFailureDuringADeletionIsNoDamage(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			for at, operations := -1, 0; at < operations; at += 2 {
 				run(t, func(t *testing.T) {
-					c := newCluster(t, 3, "log.retention.check.interval.ms=1000")
+					c := newCluster(t, 3, "log.retention.check.interval.ms=1000", unsynced)
 					n := c.nodes[1]
 					c.createSegmented()
 					c.write(8)

@@ -41,8 +41,8 @@ var topicEffects = []keyEffect{
 		require.True(r, firstRecordRemoved(r))
 		return len(r.files(".log.deleted"))+len(r.files("index.deleted")) == 0
 	}},
-	{change: "flush.messages=1", shows: func(r *effectRig) bool { r.put("k=1"); return survivesPowerFailure(r) }},
-	{change: "flush.ms=1000", prepare: overwriteKey, shows: survivesPowerFailure},
+	{change: "flush.messages=1", brokers: harness.Unsynced, shows: func(r *effectRig) bool { r.put("k=1"); return survivesPowerFailure(r) }},
+	{change: "flush.ms=1000", brokers: harness.Unsynced, prepare: overwriteKey, shows: survivesPowerFailure},
 	{change: "follower.replication.throttled.replicas=*", brokers: "follower.replication.throttled.rate=1", nodes: 2, shows: reassignmentStalls},
 	{change: "index.interval.bytes=0", topic: "segment.index.bytes=24", shows: rollsSoon},
 	{change: "internal.segment.bytes=100", shows: rollsSoon},

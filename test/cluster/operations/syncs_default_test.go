@@ -57,7 +57,7 @@ func TestWritesSurviveAPowerFailureUnlessSomebodyHasOptedOut(t *testing.T) {
 		c.ExpectCommand(0, "config alter broker default --delete log.flush.interval.messages")
 		c.ExpectCommand(0, "config alter topic clicks --delete flush.messages")
 		require.Len(t, survivors(t, c, "plain", "template", "clicks"), 3)
-		require.NotContains(t, c.ExpectCommand(0, "export --with-defaults"), "flush.messages")
+		require.NotContains(t, c.ExpectCommand(0, "export --with-defaults"), harness.KafkasFlushDefault)
 	})
 }
 

@@ -27,8 +27,9 @@ const (
 // they had not synced.
 func newCrashedCluster(t *testing.T, minISR int, lossy ...int32) *harness.Cluster {
 	c := harness.NewCluster(t, []string{harness.Combined, harness.Combined, harness.Combined},
-		fmt.Sprint("min.insync.replicas=", minISR), fmt.Sprint("log.flush.interval.messages=", syncedBeforeCrash))
+		fmt.Sprint("min.insync.replicas=", minISR), harness.Unsynced)
 	c.CreateTopic("t", 3, 3)
+	c.SetTopicConfigs("t", fmt.Sprint("flush.messages=", syncedBeforeCrash))
 	c.AwaitInSync()
 	cl := c.Client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	for i := range int32(3 * recordsBeforeCrash) {

@@ -139,12 +139,13 @@ func (g *syncGate) saw(node int32, part string) (found bool) {
 	return found
 }
 
-// A write that waits for a sync, or for a lock or a loop that does, waits for ever here. The clock is the real one, because virtual time
+// The cluster has opted out of syncs. A write that waits for a sync, or for a lock or a loop that does, waits for ever here. The clock is the real one, because virtual time
 // stands still while a goroutine waits for a lock.
 func TestNoWriteWaitsForASync(t *testing.T) {
 	long.Test(t)
 	const leader = 1
-	c := harness.NewCluster(t, []string{harness.Combined, harness.BrokerOnly, harness.BrokerOnly}, "log.segment.bytes=1048576", "log.cleaner.backoff.ms=10")
+	c := harness.NewCluster(t, []string{harness.Combined, harness.BrokerOnly, harness.BrokerOnly}, "log.segment.bytes=1048576", "log.cleaner.backoff.ms=10",
+		harness.Unsynced)
 	defer c.Close()
 	gate := &syncGate{T: t}
 	for _, id := range []int32{3, 2, 1} {

@@ -48,7 +48,7 @@ func concernsMembers(req kmsg.Request) bool {
 }
 
 // errTooEarly makes the router retry a membership change until the controller knows which voters respond.
-var errTooEarly = fmt.Errorf("this node has just become the active controller and has not heard of all others yet: %w", kerr.NotController)
+var errTooEarly = fmt.Errorf("the active controller has just changed, and has not heard of all others yet: %w", kerr.NotController)
 
 // tooEarly reports whether a request depends on the voters' liveness, which a new controller does not know yet.
 func (c *Controller) tooEarly(v *view, req kmsg.Request) bool {
@@ -56,6 +56,9 @@ func (c *Controller) tooEarly(v *view, req kmsg.Request) bool {
 	case *kmsg.AddRaftVoterRequest, *kmsg.RemoveRaftVoterRequest:
 	default:
 		return false
+	}
+	if !v.members.Active { // It has just resigned, and has forgotten who responds.
+		return true
 	}
 	return v.now.Sub(c.loop.since) < v.members.silence && slices.ContainsFunc(v.members.Voters, func(r quorum.Replica) bool { return !v.responsive(r.Member) })
 }

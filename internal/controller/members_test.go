@@ -244,3 +244,11 @@ func TestTheOnlyControllerMayChangeItsDirectoryID(t *testing.T) {
 		require.Equal(t, want, w.v.img.Controller(model.NewMemberID(1, log)).Directory)
 	}
 }
+
+// The active controller resigns when it is to be removed, and the repeated request can arrive before its loop has heard of that.
+func TestAControllerThatHasJustResignedJudgesNoVoter(t *testing.T) {
+	v := &view{now: time.Now(), members: members{silence: time.Second}}
+	require.True(t, new(Controller).tooEarly(v, &kmsg.RemoveRaftVoterRequest{}))
+	v.members.Active = true
+	require.False(t, new(Controller).tooEarly(v, &kmsg.RemoveRaftVoterRequest{}))
+}

@@ -234,7 +234,11 @@ func TestStartsFromTheEnvironmentOfTestcontainers(t *testing.T) {
 	p.start()
 	require.Eventually(t, func() bool { return strings.Contains(p.log.String(), "Transitioning from RECOVERY to RUNNING") }, waitTimeout, time.Millisecond)
 	require.Contains(t, p.log.String(), "cluster 4L6g3nShT-eMCtK--X86sw")
-	require.NotContains(t, p.log.String(), `"level":"warn"`)
+	for line := range strings.Lines(p.log.String()) {
+		if !strings.Contains(line, "a power failure on this volume") { // That describes the machine of the test.
+			require.NotContains(t, line, `"level":"warn"`)
+		}
+	}
 	produceNumbers(t, p.addr, 3)
 	requireSequence(t, p.addr, "t", 3)
 	require.Zero(t, p.terminate())

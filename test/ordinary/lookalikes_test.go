@@ -42,7 +42,7 @@ var lookalikes = []lookalike{
 	{name: "stay-backfill", do: keepsLeading((*healthyLeader).backfill)},
 	{name: "stay-throttled-move", do: keepsLeading((*healthyLeader).moveThrottled)},
 	{name: "stay-all-slow", do: keepsLeading((*healthyLeader).slowDownAll)},
-	{name: "stay-slow-disk", do: keepsLeading(func(h *healthyLeader) func() { return slowDownSyncs(h.Cluster.Cluster, h.leader) })},
+	{name: "stay-slow-disk", do: keepsLeading(func(h *healthyLeader) func() { return slowDownSyncs(h.T, h.Await, h.leader) })},
 }
 
 const (

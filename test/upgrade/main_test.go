@@ -134,6 +134,8 @@ type cluster struct {
 	t *testing.T
 	// founder is the binary with which the cluster began.
 	founder string
+	// syncsByDefault is set once kbroker.version has been raised to 9.
+	syncsByDefault bool
 	// uploaded and lastSchemaID are what useLevel3 has added.
 	uploaded     []string
 	lastSchemaID int

@@ -158,10 +158,16 @@ func (c *cluster) capture() (s state) {
 	return s
 }
 
-// requireState fails unless the cluster is as it was.
+// requireState fails unless the cluster is as it was. Only the default of flush.messages changes, with kbroker.version 9.
 func (c *cluster) requireState(want state) {
 	c.t.Helper()
-	require.Equal(c.t, want.facts, c.capture().facts)
+	facts := slices.Clone(want.facts)
+	if c.syncsByDefault {
+		for i, fact := range facts {
+			facts[i] = strings.Replace(fact, "flush.messages 9223372036854775807 DEFAULT_CONFIG", "flush.messages 1 DEFAULT_CONFIG", 1)
+		}
+	}
+	require.Equal(c.t, facts, c.capture().facts)
 	if hasLevel3(c.founder) {
 		c.useLevel3()
 	}

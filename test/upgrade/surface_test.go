@@ -69,7 +69,8 @@ func surfaceOf(t *testing.T, binary string) surface {
 	ports, err := kafka.FreePorts(1)
 	require.NoError(t, err)
 	console := fmt.Sprint("127.0.0.1:", ports[0])
-	c, s := start(t, binary, 1, "http.listener="+console), surface{}
+	// kbroker_topic_syncs_coordinators has series only in a cluster that does not sync all topics.
+	c, s := start(t, binary, 1, "http.listener="+console, "log.flush.interval.messages=9223372036854775807"), surface{}
 	c.populate()
 	s.addCommand(t, binary)
 	defer c.startLoad().finish()

@@ -143,6 +143,7 @@ func TestUpgradeThroughEveryRelease(t *testing.T) {
 			_, err := c.try(binary, "feature upgrade")
 			require.NoError(t, err)
 		})
+		c.syncsByDefault = binary == current
 		c.requireState(before)
 	}
 	c.restart(current)
@@ -198,6 +199,7 @@ func (c *cluster) finalize(from *release) {
 		require.NoError(t, err)
 		require.Contains(t, out, fmt.Sprint("changed kbroker.version from ", from.level))
 	})
+	c.syncsByDefault = true
 	if c.mixed != nil {
 		c.mixed.syncMarkers = false
 	}

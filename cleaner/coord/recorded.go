@@ -9,7 +9,7 @@ import "math"
 //
 // So the leader has the progress of all replicas recorded in the metadata, and only then raises the limits (R13). The metadata then show
 // that a replica whose log ends at 120 has once reported 200. Its broker and its leader both check that before it serves or fetches
-// (internal/broker/outdated.go). It then gets a new incarnation, and copies the log again. If the restored log does reach 200, it has all
+// (internal/broker/replica/outdated.go). It then gets a new incarnation, and copies the log again. If the restored log does reach 200, it has all
 // those tombstones, and only has to compact again.
 
 // NoRecordNeeded is the argument of Machine.SetRecorded in a cluster that cannot record the progress.

@@ -48,12 +48,12 @@ func agreeInTheEnd(t *testing.T, r *rand.Rand) {
 	}
 	s.nodes[s.partition("t").Leader].must("t", "last")
 	time.Sleep(time.Second)
-	first := s.nodes[1].replica("t").log().Offsets()
+	first := s.nodes[1].replica("t").Log().Offsets()
 	require.Equal(t, first.HighWatermark, first.LogEnd)
 	require.Equal(t, first.HighWatermark, first.LastStable)
 	from := int64(0)
 	for _, n := range s.nodes {
-		o := n.replica("t").log().Offsets()
+		o := n.replica("t").Log().Offsets()
 		require.Equal(t, []int64{first.LastStable, first.HighWatermark, first.LogEnd}, []int64{o.LastStable, o.HighWatermark, o.LogEnd})
 		from = max(from, o.LogStart)
 	}
@@ -64,7 +64,7 @@ func agreeInTheEnd(t *testing.T, r *rand.Rand) {
 
 // batches describes what a node has from an offset on.
 func (s *storm) batches(node int32, from int64) (out []string) {
-	for _, seg := range s.nodes[node].replica("t").log().Segments() {
+	for _, seg := range s.nodes[node].replica("t").Log().Segments() {
 		_, err := seg.Scan(0, nil, func(b record.Batch, _ int64) error {
 			if b.LastOffset() >= from {
 				out = append(out, fmt.Sprintf("%d-%d epoch %d crc %x", b.BaseOffset(), b.LastOffset(), b.LeaderEpoch(), b.CRC()))
@@ -109,7 +109,7 @@ func (s *storm) step() {
 		}
 	case x < 12:
 		if l := s.leader(); l != nil {
-			if hw := l.replica("t").log().HighWatermark(); hw > 0 {
+			if hw := l.replica("t").Log().HighWatermark(); hw > 0 {
 				l.deleteRecords("t", s.r.Int64N(hw+1), time.Second)
 			}
 		}

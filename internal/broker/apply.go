@@ -9,6 +9,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/logstore"
 	"github.com/kbroker/kbroker/internal/broker/registration"
+	"github.com/kbroker/kbroker/internal/broker/replica"
 	"github.com/kbroker/kbroker/internal/broker/salvage"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
@@ -70,7 +71,7 @@ func (b *Broker) Apply(d *metadata.Delta) {
 // have to be found among existing folders.
 func (b *Broker) changeReplicas(d *metadata.Delta, findsFolders bool) {
 	b.newest.Store(d.New)
-	b.stamps.MetadataChanged()
+	b.tiered.Stamps.MetadataChanged()
 	brokerConfigChanged := b.applyBrokerConfig(d)
 	syncsChanged := b.applySyncPolicy(d, brokerConfigChanged)
 	b.releaseRenamed(d)
@@ -121,11 +122,11 @@ func (b *Broker) publish(d *metadata.Delta, first bool) {
 
 // dropObsolete gives up the replicas of deleted topics, and those that a new incarnation replaces.
 func (b *Broker) dropObsolete(d *metadata.Delta) {
-	var deleted, replaced []*replica
-	drop := func(r *replica) {
+	var deleted, replaced []*hosted
+	drop := func(r *hosted) {
 		r.retire()
-		_, epoch := r.currentLeader()
-		b.notifyCoordinator(leadership{tp: r.tp, epoch: epoch})
+		_, epoch := r.CurrentLeader()
+		b.notifyCoordinator(leadership{tp: r.Name, epoch: epoch})
 	}
 	for i := range d.Topics {
 		t := &d.Topics[i]
@@ -133,7 +134,7 @@ func (b *Broker) dropObsolete(d *metadata.Delta) {
 			for _, r := range b.unhostTopic(t.Old) {
 				drop(r)
 				deleted = append(deleted, r)
-				b.notifyCoordinator(leadership{tp: r.tp, epoch: model.NoEpoch}) // a new topic of that name starts at epoch 0
+				b.notifyCoordinator(leadership{tp: r.Name, epoch: model.NoEpoch}) // a new topic of that name starts at epoch 0
 			}
 			continue
 		}
@@ -157,7 +158,7 @@ func (b *Broker) releaseRenamed(d *metadata.Delta) {
 			rs := b.unhostTopic(t.Old)
 			for _, r := range rs {
 				r.retire()
-				b.notifyCoordinator(leadership{tp: r.tp, epoch: model.NoEpoch})
+				b.notifyCoordinator(leadership{tp: r.Name, epoch: model.NoEpoch})
 			}
 			b.store.Release(b.detach(rs))
 		}
@@ -165,16 +166,16 @@ func (b *Broker) releaseRenamed(d *metadata.Delta) {
 }
 
 // deleteReplicas queues the logs of retired replicas for deletion.
-func (b *Broker) deleteReplicas(rs []*replica) {
+func (b *Broker) deleteReplicas(rs []*hosted) {
 	b.work.unwanted.deleted = append(b.work.unwanted.deleted, b.detach(rs)...)
 }
 
 // detach ends the fetching and compaction of retired replicas and returns their logs.
-func (b *Broker) detach(rs []*replica) []*logstore.Log {
+func (b *Broker) detach(rs []*hosted) []*logstore.Log {
 	b.unfollow(rs)
 	logs := make([]*logstore.Log, len(rs))
 	for i, r := range rs {
-		if logs[i] = r.stored; r.compaction != nil {
+		if logs[i] = r.Stored; r.compaction != nil {
 			r.compaction.Remove()
 		}
 	}
@@ -190,15 +191,15 @@ func (b *Broker) openAssigned(d *metadata.Delta) {
 	all := b.planAssigned(d)
 	b.open(b.ctx, all)
 	b.activate(all)
-	forEachPlan(all, func(_ *topicPlan, rs []*replica) { rs[0].topic.update(rs, nil) })
+	forEachPlan(all, func(_ *topicPlan, rs []*hosted) { rs[0].topic.update(rs, nil) })
 	b.log.Debug("logs opened", zap.Int64("offset", d.New.Offset()), zap.Int("count", len(all)), zap.Duration("took", time.Since(start)))
 }
 
 // roleChanges collects the consequences of an image's roles, so that each kind is handled in one batch.
 type roleChanges struct {
 	leaderships []leadership
-	newSource   []*replica // their leader or leader epoch has changed
-	removed     []*replica
+	newSource   []*hosted // their leader or leader epoch has changed
+	removed     []*hosted
 	dirUnknown  []registration.Replica
 }
 
@@ -209,10 +210,19 @@ func (b *Broker) passOn(c *roleChanges) {
 	b.unannounced = append(b.unannounced, c.leaderships...)
 }
 
+// recordProgress makes the leaders record the progress of compaction when the cluster has become able to store it.
+func (b *Broker) recordProgress() {
+	for r := range b.replicas {
+		if r.compaction != nil {
+			r.compaction.Update(r.State())
+		}
+	}
+}
+
 func (b *Broker) applyRoles(img *metadata.Image, t *metadata.TopicDelta, c *roleChanges) {
 	b.applyTier(t, c)
 	h := b.hostTopic(t.New)
-	var removed []*replica
+	var removed []*hosted
 	for _, i := range t.Partitions {
 		p, r := t.New.Partitions[i], h.replica(i)
 		if r == nil {
@@ -220,17 +230,17 @@ func (b *Broker) applyRoles(img *metadata.Image, t *metadata.TopicDelta, c *role
 		}
 		assigned := p.HasReplica(b.o.NodeID)
 		if assigned && r.compaction != nil {
-			r.compaction.Update(p) // before setRole lets a new replica fetch
+			r.compaction.Update(p) // before Apply lets a new replica fetch
 		}
-		var change roleChange
-		if !r.setProgress(p) {
-			change = r.setRole(p, t.New.MirroredBy(), false)
+		var change replica.RoleChange
+		if !r.SetProgress(p) {
+			change = r.Apply(p, t.New.MirroredBy(), false)
 		}
-		if r.role.leads() && t.Old != nil && t.Old.Partition(i) != nil {
+		if r.Leads() && t.Old != nil && t.Old.Partition(i) != nil {
 			b.stats.countISRChange(t.Old.Partition(i).ISR, p.ISR)
 		}
-		if change.leadership {
-			c.leaderships = append(c.leaderships, leadership{tp: r.tp, epoch: p.LeaderEpoch, elected: r.role.leads()})
+		if change.Leadership {
+			c.leaderships = append(c.leaderships, leadership{tp: r.Name, epoch: p.LeaderEpoch, elected: r.Leads()})
 		}
 		if !assigned {
 			r.retire()
@@ -238,8 +248,8 @@ func (b *Broker) applyRoles(img *metadata.Image, t *metadata.TopicDelta, c *role
 			continue
 		}
 		r.updateTrust(img, p)
-		r.download.check()
-		if change.source {
+		r.tier.CheckDownload()
+		if change.Source {
 			c.newSource = append(c.newSource, r)
 		}
 		if r.dirUnknown(img, p) {

@@ -37,21 +37,21 @@ const writeBehindBytes = 64 << 20
 const longAppendBytes = 256 << 10
 
 // wrote takes note of n new bytes in the log.
-func (r *replica) wrote(n int) {
+func (r *hosted) wrote(n int) {
 	now := time.Now()
 	r.b.background.Wrote(n, now)
 	if n >= longAppendBytes && r.b.background.Holding(now) {
-		if segs := r.log().Segments(); segs[len(segs)-1].UnsyncedBytes() >= writeBehindBytes {
-			r.stored.RequestFlush()
+		if segs := r.Log().Segments(); segs[len(segs)-1].UnsyncedBytes() >= writeBehindBytes {
+			r.Stored.RequestFlush()
 		}
 	}
 }
 
 // CatchUpPause implements replication.Follower. A replica has no pause if the operator has set its rate, or if its partition needs it
 // to take writes or to have a second copy.
-func (r *replica) CatchUpPause(bytes int) time.Duration {
-	inSync := len(r.partitionState().ISR)
-	if r.throttlesFollower() || inSync < max(2, int(r.log().Config().MinInsyncReplicas)) {
+func (r *hosted) CatchUpPause(bytes int) time.Duration {
+	inSync := len(r.State().ISR)
+	if r.throttlesFollower() || inSync < max(2, int(r.Log().Config().MinInsyncReplicas)) {
 		return 0
 	}
 	return r.b.background.Pause(&r.b.throttles.catchUp, bytes, time.Now())
@@ -59,7 +59,7 @@ func (r *replica) CatchUpPause(bytes int) time.Duration {
 
 // CatchUpLimit bounds the responses of a catch-up while small writes arrive. A pause lasts a second at most, so responses of 8 MiB
 // would otherwise turn a background rate of 2 MiB/s into four times as much.
-func (r *replica) CatchUpLimit() int64 {
+func (r *hosted) CatchUpLimit() int64 {
 	if !r.b.background.Holding(time.Now()) {
 		return math.MaxInt64
 	}

@@ -15,7 +15,7 @@ func TestAFloodedLogIsSyncedEarlyOnlyBesideSmallWrites(t *testing.T) {
 		leader, large := c.nodes[1], strings.Repeat("x", 1_000_000)
 		synced := func() []int64 {
 			synctest.Wait()
-			return []int64{leader.replica("t").log().RecoveryPoint(), c.nodes[2].replica("t").log().RecoveryPoint()}
+			return []int64{leader.replica("t").Log().RecoveryPoint(), c.nodes[2].replica("t").Log().RecoveryPoint()}
 		}
 		for range 70 {
 			leader.must("t", large)

@@ -25,7 +25,7 @@ func (b *Broker) backlogs() []backlog {
 	return []backlog{
 		{disks, "compaction", moreCleaning},
 		{tiers, "tier compaction", "check the object store, and " + moreCleaning},
-		{b.tiers.UploadBacklog(), "uploads",
+		{b.tiered.Tiers.UploadBacklog(), "uploads",
 			"check the object store, and raise remote.log.manager.copier.thread.pool.size or remote.log.manager.copy.max.bytes.per.second"},
 		{b.repairs.Backlog(), "repairs", "check this broker's disks and its connections to the other replicas"},
 	}

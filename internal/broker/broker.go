@@ -23,13 +23,13 @@ import (
 	"github.com/kbroker/kbroker/internal/broker/readfilter"
 	"github.com/kbroker/kbroker/internal/broker/registration"
 	"github.com/kbroker/kbroker/internal/broker/repair"
+	"github.com/kbroker/kbroker/internal/broker/replica"
 	"github.com/kbroker/kbroker/internal/broker/staleness"
+	"github.com/kbroker/kbroker/internal/broker/tiered"
 	"github.com/kbroker/kbroker/internal/coordinator/readers/clients"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/metadata/settings"
 	"github.com/kbroker/kbroker/internal/tier"
-	"github.com/kbroker/kbroker/internal/tier/reader"
-	"github.com/kbroker/kbroker/internal/tier/stamps"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/private"
 	"github.com/kbroker/kbroker/replication"
@@ -117,11 +117,7 @@ type Broker struct {
 	store        *logstore.Store
 	registration *registration.Client
 	compactor    *compaction.Compactor
-	tiers        *tier.Manager
-	stamps       *stamps.Keeper
-	leaving      leavingState
-	recalls      *loop.WorkQueue[recall]
-	cold         *reader.Reader // nil without a store
+	tiered       *tiered.Service
 	filterMemory *readfilter.Memory
 	leaderCheck  *leadercheck.Checker
 	leaseWaits   leaseWaits
@@ -134,13 +130,11 @@ type Broker struct {
 	owners      sync.Map // topic name -> coordinator.Owner
 	markerOrder markerOrder
 
-	isr        isr.Options
+	shared     replica.Shared
 	throttles  throttles
 	background *throttle.Background
 	stats      stats
 	repairs    *repair.Service
-
-	openDispute atomic.Pointer[openDispute]
 
 	loops  loop.Group
 	ctx    context.Context // ends with Close
@@ -184,12 +178,13 @@ func New(o Options) (*Broker, error) {
 		ProbeDirs: b.store.ProbeDirs, MetadataOffset: func() int64 { return b.Image().Offset() },
 		LogEnd: b.logEnd, RecoveryProgress: b.store.RecoveryProgress, Accepted: o.Lease.HeartbeatAccepted, Report: b.reports.attach,
 	})
-	b.isr = isr.Options{Self: o.NodeID, SelfEpoch: b.Epoch, Cluster: members{b}, Lag: o.Config.Replication.LagTimeMax, Base: time.Now()}
-	b.isr.Barred, b.isr.Slow = members{b}.barred, members{b}.slow
-	b.stamps = b.newStamps()
-	b.tiers, b.cold, b.recalls = b.newTiers(), b.newColdReader(), b.newRecalls()
-	b.filterMemory = readfilter.NewMemory()
-	b.leaving.init(b)
+	b.shared = replica.Shared{
+		NodeID: o.NodeID, Logger: b.log, Image: b.newest.Load, Controller: b.registration,
+		Stragglers: &b.stats.stragglers, SyncsTransactions: &b.syncs.transactions,
+		ISR: isr.Options{Self: o.NodeID, SelfEpoch: b.Epoch, Lag: o.Config.Replication.LagTimeMax, Base: time.Now(),
+			Cluster: members{b}, Barred: members{b}.barred, Slow: members{b}.slow},
+	}
+	b.tiered, b.filterMemory = b.newTiered(), readfilter.NewMemory()
 	b.compactor, b.leaderCheck = b.newCompactor(), b.newLeaderCheck()
 	if o.Peers != nil {
 		b.fetchers = replication.New(replication.Options{
@@ -215,13 +210,7 @@ func (b *Broker) Start(coordinators map[string]Coordinator) {
 	if b.o.Lease != nil {
 		b.loops.Go("writes that wait for the lease", func() { b.leaseWaits.run(b.ctx) })
 	}
-	if b.cold != nil {
-		b.loops.Go("reads of the tier", func() { b.cold.Run(b.ctx) })
-		b.loops.Go("stamps in the bucket", func() { b.stamps.Run(b.ctx) })
-	}
-	b.leaving.checks.Start(b.ctx)
-	b.leaving.downloads.Start(b.ctx)
-	b.recalls.Start(b.ctx)
+	b.tiered.Start()
 	b.repairs.Start(b.ctx)
 }
 
@@ -242,7 +231,7 @@ func (b *Broker) stop() {
 	}
 	b.cancel()
 	b.work.advanced.Notify()
-	b.tiers.Close()
+	b.tiered.Tiers.Close()
 	b.leaderCheck.Close()
 	b.loops.Wait()
 	b.repairs.Close()

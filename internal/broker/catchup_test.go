@@ -43,7 +43,7 @@ func TestADistantReplicaCatchesUpInFewRoundTrips(t *testing.T) {
 		delayFetches(t, c, roundTrip)
 		follower.start()
 		began := time.Now()
-		for follower.replica("large").log().LogEndOffset() < batches {
+		for follower.replica("large").Log().LogEndOffset() < batches {
 			sent := time.Now()
 			leader.must("small", "x")
 			require.LessOrEqual(t, time.Since(sent), 2*roundTrip)
@@ -75,7 +75,7 @@ func TestADistantReplicaInSyncTakesAFloodInFewRoundTrips(t *testing.T) {
 				}
 			})
 		}
-		for leader.replica("large").log().HighWatermark() < batches {
+		for leader.replica("large").Log().HighWatermark() < batches {
 			sent := time.Now()
 			leader.must("small", "x")
 			require.LessOrEqual(t, time.Since(sent), 2*roundTrip)

@@ -2,12 +2,10 @@ package broker
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"go.uber.org/zap"
 
-	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/protocol/private"
 )
@@ -19,7 +17,7 @@ import (
 func (b *Broker) checkForFollower(req *private.CheckRequest) (gapsBelow int64, err error) {
 	r, err := b.lookup(TopicRef{ID: req.TopicID}, req.Partition)
 	if err == nil {
-		err = r.checkLeaderEpoch(req.LeaderEpoch, true)
+		err = r.CheckLeaderEpoch(req.LeaderEpoch, true)
 	}
 	if err != nil {
 		return 0, err
@@ -32,42 +30,31 @@ func (b *Broker) checkForFollower(req *private.CheckRequest) (gapsBelow int64, e
 		return 0, err
 	}
 	if req.Truncates { // mutant: short-leader-stays
-		if err := r.disputes.settle(req); err != nil {
+		if err := r.SettleDispute(req); err != nil {
 			return 0, err
 		}
 	}
 	// A follower whose log ends below this one asks before it drops its records.
-	dropsLog := !req.Truncates && req.Offset <= req.End && req.End <= r.log().LogStartOffset()
-	if confirmed, _ := r.stored.ConfirmedLogStart(); dropsLog && confirmed < req.Offset {
-		return 0, fmt.Errorf("%s may have lost the offsets below %d: %w", r.tp, req.End, kerr.OffsetNotAvailable)
+	dropsLog := !req.Truncates && req.Offset <= req.End && req.End <= r.Log().LogStartOffset()
+	if confirmed, _ := r.Stored.ConfirmedLogStart(); dropsLog && confirmed < req.Offset {
+		return 0, fmt.Errorf("%s may have lost the offsets below %d: %w", r.Name, req.End, kerr.OffsetNotAvailable)
 	}
-	return r.log().GapsBelow(), nil
+	return r.Log().GapsBelow(), nil
 }
 
-func isElectable(p *metadata.Partition, id int32) bool {
-	return slices.Contains(p.ISR, id) || slices.Contains(p.ELR, id)
-}
-
-// resign has the controller elect another replica, if this one leads and has a successor. The replica is reported as offline until it
-// has lost the leadership. That works at every feature level, and under Apache Kafka's controllers.
-func (r *replica) resign(reason string, hasSuccessor func(*metadata.Partition) bool) {
-	r.role.RLock()
-	begins := hasSuccessor(r.partitionState()) && r.role.change(leading, resigning)
-	r.role.RUnlock()
-	if begins {
-		r.b.log.Error("this broker gives up the leadership of a partition", zap.Stringer("partition", r.tp), zap.String("reason", reason))
-		r.b.registration.ReportDirs(r)
-	}
+// DisputeProblems names a partition whose leader lacks committed records and has no successor yet, for kbroker health.
+func (b *Broker) DisputeProblems() []model.Problem {
+	return b.shared.DisputeProblems(&b.Config().Replication)
 }
 
 // damageAbove returns an error if the log has a hole that reaches an offset or lies above it. An epoch may have begun
 // in it that the log does not know, so nobody is told to truncate there.
-func (r *replica) damageAbove(offset int64) error {
-	if holes := r.log().Damage(); len(holes) > 0 && holes[len(holes)-1].To >= offset { // mutant: truncate-at-hole
+func (r *hosted) damageAbove(offset int64) error {
+	if holes := r.Log().Damage(); len(holes) > 0 && holes[len(holes)-1].To >= offset { // mutant: truncate-at-hole
 		return r.damage.ReadError(&partition.DamageError{Damage: holes[len(holes)-1]})
 	}
 	return nil
 }
 
 // noteRead takes note that a consumer gets the records from an offset on.
-func (r *replica) noteRead(offset int64) { r.damage.NoteRead(offset) }
+func (r *hosted) noteRead(offset int64) { r.damage.NoteRead(offset) }

@@ -34,8 +34,8 @@ func TestANewTopicBeginsAtItsOwnBeginningAfterACrash(t *testing.T) {
 		n.must("t", "d", "e", "f", "g")
 		n.crash(1, 100)
 		n.start()
-		require.EqualValues(t, 0, n.replica("t").log().LogStartOffset())
-		require.EqualValues(t, 4, n.replica("t").log().LogEndOffset())
+		require.EqualValues(t, 0, n.replica("t").Log().LogStartOffset())
+		require.EqualValues(t, 4, n.replica("t").Log().LogEndOffset())
 	})
 }
 
@@ -56,12 +56,12 @@ func TestTruncationLowersTheSavedRecoveryPoint(t *testing.T) {
 			c.setCut(2, 1, false)
 			c.nodes[1].start()
 			c.settles("t")
-			require.EqualValues(t, 2, c.nodes[1].replica("t").log().LogEndOffset())
+			require.EqualValues(t, 2, c.nodes[1].replica("t").Log().LogEndOffset())
 			c.nodes[2].must("t", strings.Repeat("c", 600), "d")
 			c.nodes[1].crash(seed, 50)
 			c.nodes[1].start()
 			c.settles("t")
-			require.EqualValues(t, 4, c.nodes[1].replica("t").log().LogEndOffset())
+			require.EqualValues(t, 4, c.nodes[1].replica("t").Log().LogEndOffset())
 		})
 	}
 }
@@ -78,11 +78,11 @@ func TestANewReplicaOfALogThatStartsInsideABatchSurvivesACrash(t *testing.T) {
 			require.NoError(t, c.nodes[1].b.DeleteRecords(t.Context(), time.Second, []DeleteRecordsPartition{{Topic: "t", Offset: 2}})[0].Err)
 			c.reassign("t", 1, 2)
 			c.settles("t")
-			require.EqualValues(t, 3, c.nodes[2].replica("t").log().LogEndOffset())
+			require.EqualValues(t, 3, c.nodes[2].replica("t").Log().LogEndOffset())
 			c.nodes[2].crash(seed, 50)
 			c.nodes[2].start()
 			c.settles("t")
-			require.EqualValues(t, 3, c.nodes[2].replica("t").log().LogEndOffset())
+			require.EqualValues(t, 3, c.nodes[2].replica("t").Log().LogEndOffset())
 		})
 	}
 }

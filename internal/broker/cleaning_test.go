@@ -158,7 +158,7 @@ func TestAFollowerCompactsByItsDefaultOnlyIfTheLeaderDoes(t *testing.T) {
 		c.createTopic("t", []int32{1, 2}, "internal.segment.bytes", "1500")
 		leader.overwrite("t", 5)
 		compactByDefault("2")
-		require.Equal(t, leader.replica("t").log().Size(), follower.replica("t").log().Size())
+		require.Equal(t, leader.replica("t").Log().Size(), follower.replica("t").Log().Size())
 		require.Equal(t, "compaction-failing", follower.b.CompactionProblems()[0].Code)
 		require.Contains(t, follower.b.CompactionProblems()[0].Message, "log.cleanup.policy")
 

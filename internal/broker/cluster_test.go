@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -22,6 +23,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/dataloss"
 	"github.com/kbroker/kbroker/internal/base/identity"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/base/objectstore/memstore"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
@@ -57,6 +59,8 @@ type cluster struct {
 	refused atomic.Pointer[func(req kmsg.Request) bool]
 	// view, if set, turns each image into the one that the brokers get.
 	view func(*metadata.Image) *metadata.Image
+	// bucket is nil unless the brokers have tiered storage.
+	bucket *memstore.Store
 	// exchanges counts the requests about compaction offsets.
 	exchanges atomic.Int64
 	// losses holds what the controller and the brokers have reported, under mu.
@@ -106,6 +110,9 @@ func newCluster(t testing.TB, brokers int, config ...string) *cluster {
 
 func newClusterAt(t testing.TB, level int16, brokers int, config ...string) *cluster {
 	c := &cluster{t: t, log: zap.NewNop(), nodes: map[int32]*clusterNode{}, cut: map[[2]int32]bool{}, config: config}
+	if slices.Contains(config, withTier) {
+		c.bucket = memstore.New()
+	}
 	if testing.Verbose() {
 		c.log = zaptest.NewLogger(t)
 	}
@@ -178,7 +185,8 @@ func (n *clusterNode) start() {
 		}
 		dirs = append(dirs, d)
 	}
-	b, err := New(Options{NodeID: n.id, Config: n.c.load(n.id), Logger: n.c.log.Named(fmt.Sprint("b", n.id)), Dirs: dirs,
+	store, runStore := n.openStore()
+	b, err := New(Options{NodeID: n.id, TierStore: store, ProposeRecord: n.proposeRecord, Config: n.c.load(n.id), Logger: n.c.log.Named(fmt.Sprint("b", n.id)), Dirs: dirs,
 		ClockTrusted: func(time.Time) bool { return !n.wrongClock.Load() },
 		RetentionTime: func() time.Time {
 			if n.wrongClock.Load() {
@@ -194,6 +202,7 @@ func (n *clusterNode) start() {
 	n.b, n.alive = b, l
 	n.up.Store(b)
 	b.Start(nil)
+	runStore(ctx, b, l)
 	seen := metadata.Empty()
 	n.c.quorum.Subscribe(func(_ *metadata.Image, d *metadata.Delta) {
 		l.mu.Lock()
@@ -491,7 +500,7 @@ func batchOf(t testing.TB, values ...string) []byte {
 }
 
 // replica returns the broker's replica of a topic's only partition.
-func (n *clusterNode) replica(topic string) *replica {
+func (n *clusterNode) replica(topic string) *hosted {
 	n.c.t.Helper()
 	r, err := n.b.lookup(TopicRef{Name: topic}, 0)
 	require.NoError(n.c.t, err)

@@ -56,7 +56,7 @@ func TestTurnEndsBeforeTheBatchIsWritten(t *testing.T) {
 		c.createTopic("t", []int32{1})
 		r := c.nodes[1].replica("t")
 		var ends []int64
-		turn := releaseFunc(func() { ends = append(ends, r.log().LogEndOffset()) })
+		turn := releaseFunc(func() { ends = append(ends, r.Log().LogEndOffset()) })
 		_, err := r.appendFromClient(batchOf(t, "a"), 1, partition.AppendOptions{Origin: partition.Client, CPU: turn}, nil)
 		require.NoError(t, err)
 		require.Equal(t, []int64{0}, ends)

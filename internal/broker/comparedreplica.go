@@ -16,7 +16,7 @@ const comparedReadBytes = 1 << 20
 
 // comparedReplica implements equalcopies.Replica for the log that a replica has open during one request.
 type comparedReplica struct {
-	r   *replica
+	r   *hosted
 	log *partition.Partition
 }
 
@@ -26,22 +26,22 @@ func ComparedReplica(b *Broker, id model.PartitionID) (equalcopies.Replica, erro
 	if err != nil {
 		return nil, err
 	}
-	log := r.log()
+	log := r.Log()
 	return comparedReplica{r, log}, log.Err()
 }
 
 func (c comparedReplica) Offsets() partition.Offsets { return c.log.Offsets() }
 
 func (c comparedReplica) Copies() []equalcopies.Copy {
-	r, self, state := c.r, c.r.b.o.NodeID, c.r.partitionState()
+	r, self, state := c.r, c.r.b.o.NodeID, c.r.State()
 	progress, _ := r.compaction.Offsets()
-	refills, _ := r.stored.Refills()
+	refills, _ := r.Stored.Refills()
 	disk := equalcopies.Copy{
 		Broker: self, Start: c.log.LocalStart(), End: c.log.LogEndOffset(), Compacts: c.log.Config().CleanupCompact,
 		CompactedBelow: progress.CleanUpTo, GapsBelow: c.log.GapsBelow(),
 		Version: erasure.Fingerprint(int64(state.PartitionEpoch), refills, int64(c.log.Generation()), r.compaction.LastPass().UnixNano()),
 	}
-	t := r.tier.Load()
+	t := r.tier.Partition()
 	if t == nil || state.Leader != self {
 		return []equalcopies.Copy{disk}
 	}
@@ -71,13 +71,13 @@ func (c comparedReplica) Read(ctx context.Context, tier bool, offset int64) (bat
 
 // readTier also reads the offsets that the disk has, unlike a consumer's read.
 func (c comparedReplica) readTier(ctx context.Context, offset int64) (res partition.ReadResult, gapEnd int64, err error) {
-	src, tiered := c.r.coldSource()
-	if !tiered {
-		return res, 0, fmt.Errorf("%s is opening or closing its tier", c.r.tp)
+	src, isTiered := c.r.tier.Source()
+	if !isTiered {
+		return res, 0, fmt.Errorf("%s is opening or closing its tier", c.r.Name)
 	}
 	res, err = repeatPending(ctx, c.r, func() (partition.ReadResult, error) {
 		end := c.log.LogEndOffset()
-		got, err := c.r.b.cold.Read(src, reader.Request{Offset: offset, Below: end, LocalFrom: end, MaxBytes: comparedReadBytes, MinOneBatch: true})
+		got, err := c.r.b.tiered.Reader.Read(src, reader.Request{Offset: offset, Below: end, LocalFrom: end, MaxBytes: comparedReadBytes, MinOneBatch: true})
 		gapEnd = got.Next
 		return partition.ReadResult{Records: got.Records}, err
 	})

@@ -18,7 +18,7 @@ import (
 
 // consumerView is a replica's log without its erased records, and without the empty batches at which a client would stop. Every read
 // for a user goes through it. It implements readfilter.Log.
-type consumerView struct{ r *replica }
+type consumerView struct{ r *hosted }
 
 // origin says where the records of a read have come from.
 type origin struct {
@@ -45,7 +45,7 @@ func (v consumerView) read(next partition.Position, req partition.ReadRequest, m
 		res.Release()
 		return res, from, kerr.NotLeaderForPartition
 	}
-	list := topic.Erased(v.r.tp.Partition)
+	list := topic.Erased(v.r.Name.Partition)
 	if res.MayHaveEmpty && !from.cold && mode == readfilter.WaitAtEnd {
 		res.MayHaveEmpty = v.mayHaveRemovedRecords(topic, req.Offset)
 	}
@@ -68,9 +68,9 @@ type layout struct {
 }
 
 func (v consumerView) layout() layout {
-	l := layout{log: v.r.log()}
+	l := layout{log: v.r.Log()}
 	l.generation, l.segments = l.log.Generation(), l.log.Segments()
-	if t := v.r.tier.Load(); t != nil {
+	if t := v.r.tier.Partition(); t != nil {
 		l.manifest = t.Current()
 	}
 	return l
@@ -113,12 +113,12 @@ func (v consumerView) endsBefore(before layout, cold bool, first, endPos, offset
 }
 
 func (v consumerView) topic() *metadata.Topic {
-	return v.r.b.newest.Load().TopicByID(v.r.stored.TopicID())
+	return v.r.b.newest.Load().TopicByID(v.r.Stored.TopicID())
 }
 
 func (v consumerView) list() *erased.List {
 	if t := v.topic(); t != nil {
-		return t.Erased(v.r.tp.Partition)
+		return t.Erased(v.r.Name.Partition)
 	}
 	return nil
 }
@@ -126,12 +126,12 @@ func (v consumerView) list() *erased.List {
 // mayHaveRemovedRecords reports whether batches on the disk, from an offset on, may lack records that the topic's list does not name.
 // A segment knows nothing of the batches that it had at the start, and this spares an ordinary log the search for empty ones.
 func (v consumerView) mayHaveRemovedRecords(topic *metadata.Topic, offset int64) bool {
-	log := v.r.log()
+	log := v.r.Log()
 	if log.Config().CleanupCompact || offset < log.GapsBelow() {
 		return true
 	}
 	// A restore or a recovery may have lost the list. Only the jump of the leader epoch shows that there was one.
-	p := topic.Partition(v.r.tp.Partition)
+	p := topic.Partition(v.r.Name.Partition)
 	return p != nil && p.LeaderEpoch >= continuity.EpochGap && continuity.GapBetween(log.EpochAt(offset), p.LeaderEpoch) == continuity.Copy
 }
 
@@ -140,6 +140,6 @@ func (v consumerView) ReadStored(req partition.ReadRequest) (partition.ReadResul
 	return res, err
 }
 
-func (v consumerView) EpochAt(offset int64) int32 { return v.r.log().EpochAt(offset) }
+func (v consumerView) EpochAt(offset int64) int32 { return v.r.Log().EpochAt(offset) }
 func (v consumerView) Verify(offset int64) error  { return lookupLog{LeaderLog{r: v.r}}.Verify(offset) }
-func (v consumerView) Wake()                      { v.r.wakeReaders(anything) }
+func (v consumerView) Wake()                      { v.r.WakeReaders() }

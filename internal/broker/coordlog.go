@@ -2,12 +2,14 @@ package broker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/leadercheck"
+	"github.com/kbroker/kbroker/internal/broker/replica"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/partition"
 )
@@ -19,12 +21,12 @@ type CoordinatorLog struct{ b *Broker }
 // CoordinatorLog returns the view of the broker for coordinators.
 func (b *Broker) CoordinatorLog() CoordinatorLog { return CoordinatorLog{b} }
 
-func (c CoordinatorLog) leader(tp model.TopicPartition, leaderEpoch int32) (*replica, error) {
+func (c CoordinatorLog) leader(tp model.TopicPartition, leaderEpoch int32) (*hosted, error) {
 	r, err := c.b.lookup(TopicRef{Name: tp.Topic}, tp.Partition)
 	if err != nil {
 		return nil, err
 	}
-	return r, r.checkLeaderEpoch(leaderEpoch, true)
+	return r, r.CheckLeaderEpoch(leaderEpoch, true)
 }
 
 // SetOwner registers the coordinator of a topic. It checks what clients produce to the topic and reloads afterwards.
@@ -41,7 +43,7 @@ func (c CoordinatorLog) Append(_ context.Context, tp model.TopicPartition, leade
 	if err != nil {
 		return model.NoOffset, err
 	}
-	if res.syncDue {
+	if res.SyncDue {
 		r.RequestSync()
 	}
 	return res.LastOffset, nil
@@ -53,7 +55,7 @@ func (c CoordinatorLog) AppendMarker(_ context.Context, tp model.TopicPartition,
 	if err != nil {
 		return model.NoOffset, err
 	}
-	res, err := r.appendMarker(m)
+	res, err := r.AppendMarker(m)
 	if err != nil {
 		return model.NoOffset, err
 	}
@@ -66,7 +68,7 @@ func (c CoordinatorLog) MaxBatchBytes(tp model.TopicPartition) int {
 	if err != nil {
 		return 0
 	}
-	return int(r.log().Config().MaxMessageBytes)
+	return int(r.Log().Config().MaxMessageBytes)
 }
 
 // OnCommitted calls fn once: with nil when everything below upTo is committed, with an error when this broker stops
@@ -77,7 +79,7 @@ func (c CoordinatorLog) OnCommitted(tp model.TopicPartition, leaderEpoch int32, 
 		fn(err)
 		return
 	}
-	r.onCommitted(leaderEpoch, upTo, fn)
+	r.OnCommitted(leaderEpoch, upTo, fn)
 }
 
 // ConfirmLeader calls fn once, with nil if no other broker has begun to lead the partition in a later epoch.
@@ -111,14 +113,14 @@ func (c CoordinatorLog) Read(ctx context.Context, tp model.TopicPartition, from 
 	if err != nil {
 		return nil, from, err
 	}
-	log := r.log()
-	if from >= log.LogStartOffset() && from < r.diskFrom() { // the schema registry's topic may be tiered
+	log := r.Log()
+	if from >= log.LogStartOffset() && from < r.tier.DiskFrom() { // the schema registry's topic may be tiered
 		return r.readColdBatches(ctx, from, maxBytes)
 	}
 	for at, end := from, log.LogEndOffset(); at != end; {
 		var batches []byte
 		if batches, at, err = log.ReadVerified(at, end, maxBytes); err != nil {
-			r.stored.HandleError(err)
+			r.Stored.HandleError(err)
 			return nil, from, fmt.Errorf("load %s: %w", tp, r.damage.ReadError(err))
 		}
 		if len(batches) > 0 {
@@ -134,7 +136,7 @@ func (c CoordinatorLog) Bounds(tp model.TopicPartition) (logStart, highWatermark
 	if err != nil {
 		return 0, 0, 0, err
 	}
-	o := r.log().Offsets()
+	o := r.Log().Offsets()
 	return o.LogStart, o.HighWatermark, o.LogEnd, nil
 }
 
@@ -144,7 +146,7 @@ func (b *Broker) DescribeProducers(tp model.TopicPartition) ([]partition.Produce
 	if err != nil {
 		return nil, err
 	}
-	return r.log().DescribeProducers(), nil
+	return r.Log().DescribeProducers(), nil
 }
 
 // DescribeLeadersProducer returns what a leader knows of one producer. It fails until the leader takes writes, because the comparison
@@ -154,19 +156,18 @@ func (b *Broker) DescribeLeadersProducer(tp model.TopicPartition, id int64) ([]p
 	if err != nil {
 		return nil, err
 	}
-	r.role.RLock()
-	defer r.role.RUnlock()
-	if r.role.mirror != "" && r.role.leads() { // It has no producers, and the next check could make it skip leader epochs.
+	var states []partition.ProducerState
+	err = r.IfAdmitted(replica.Producer, model.NoEpoch, func() error {
+		if state, known := r.Log().DescribeProducer(id); known {
+			if t := r.tier.Partition(); t != nil {
+				t.FenceIfDecided(&state)
+			}
+			states = append(states, state)
+		}
+		return nil
+	})
+	if errors.As(err, new(*replica.MirroredError)) { // A mirrored partition has no producers.
 		return nil, nil
 	}
-	if !r.takesWritesLocked() {
-		return nil, r.notLeaderLocked()
-	}
-	if state, known := r.log().DescribeProducer(id); known {
-		if t := r.tier.Load(); t != nil {
-			t.FenceIfDecided(&state)
-		}
-		return []partition.ProducerState{state}, nil
-	}
-	return nil, nil
+	return states, err
 }

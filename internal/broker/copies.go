@@ -9,6 +9,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/copies"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/erasure"
+	"github.com/kbroker/kbroker/internal/broker/replica"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/internal/tier/sift"
 	"github.com/kbroker/kbroker/partition"
@@ -58,25 +59,25 @@ func (b *Broker) LogsOf(id model.PartitionID) ([]erasure.Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	log, state, s := r.log(), r.partitionState(), &r.erasure
+	log, state, s := r.Log(), r.State(), &r.erasure
 	if err := log.Err(); err != nil {
 		return nil, err
 	}
 	if s.memo == nil {
 		s.memo = &struct{ disk, tier erasure.Memo }{disk: erasure.NewMemo(s.opened)}
 	}
-	disk := erasure.Log{Memo: &s.memo.disk, Version: s.refills.Load() + int64(log.Generation()), Leftovers: r.stored.Leftovers}
+	disk := erasure.Log{Memo: &s.memo.disk, Version: s.refills.Load() + int64(log.Generation()), Leftovers: r.Stored.Leftovers}
 	progress, _ := r.compaction.Offsets()
 	disk.Clean, disk.End = max(progress.CleanUpTo, log.FirstSegmentBase()), log.LogEndOffset()
 	disk.Needs = min(s.needs.Load(), disk.End)
 	var purgedInTier int64
-	disk.Start, _ = r.stored.ConfirmedLogStart()
+	disk.Start, _ = r.Stored.ConfirmedLogStart()
 	disk.Purged, purgedInTier = r.compaction.PurgedBelow()
 	disk.WaitsFor, disk.WaitsAt = r.compaction.WaitsFor()
 	if !slices.Contains(state.ISR, b.o.NodeID) {
 		disk.Obstacle = erasure.NotInSync()
 	}
-	t := r.tier.Load()
+	t := r.tier.Partition()
 	if t == nil {
 		return []erasure.Log{disk}, nil
 	}
@@ -114,18 +115,18 @@ func (b *Broker) LooseCopies() []copies.Loose {
 	for d := range b.Image().TierDeletions() {
 		tieredBefore[d.Topic] = true
 	}
-	uploads := b.tiers.AbandonedUploads(func(id model.UUID) bool {
+	uploads := b.tiered.Tiers.AbandonedUploads(func(id model.UUID) bool {
 		t := b.Image().TopicByID(id)
 		return t != nil && (t.EverTiered || tieredBefore[t.Name])
 	})
-	if b.cold == nil {
+	if b.tiered.Reader == nil {
 		return append(b.store.LooseCopies(""), uploads...)
 	}
-	left, err := b.cold.DropReplaced()
-	cached := copies.Loose{Obstacle: copies.Obstacle{Kind: copies.KindCache, What: b.cold.Dir() + " has records of replaced objects",
+	left, err := b.tiered.Reader.DropReplaced()
+	cached := copies.Loose{Obstacle: copies.Obstacle{Kind: copies.KindCache, What: b.tiered.Reader.Dir() + " has records of replaced objects",
 		Remedy: "they go when their download ends; if that lasts, check the disk"}}
 	if err != nil {
-		cached.What, cached.Remedy = fmt.Sprintf("%s was not emptied at the start: %v", b.cold.Dir(), err), "check the disk, and restart the broker"
+		cached.What, cached.Remedy = fmt.Sprintf("%s was not emptied at the start: %v", b.tiered.Reader.Dir(), err), "check the disk, and restart the broker"
 	}
 	img, former := b.Image(), false
 	for id := range left {
@@ -135,7 +136,7 @@ func (b *Broker) LooseCopies() []copies.Loose {
 		t := img.TopicByID(id)
 		return t != nil && t.EverTiered && (err != nil || former || left[id])
 	}
-	return append(b.store.LooseCopies(b.cold.Dir()), append(uploads, cached)...)
+	return append(b.store.LooseCopies(b.tiered.Reader.Dir()), append(uploads, cached)...)
 }
 
 // objectIsLive implements reader.Options.Live.
@@ -161,13 +162,13 @@ func (b *Broker) objectIsLive(p model.PartitionID, id manifest.ID) (live bool) {
 		}
 	}
 	// A follower is not told when the leader replaces an object only for the values below the log start.
-	if r, err := b.lookup(TopicRef{ID: topic.ID}, p.Partition); err == nil && !r.role.is(leading) {
-		start := r.log().LogStartOffset()
+	if r, err := b.lookup(TopicRef{ID: topic.ID}, p.Partition); err == nil && !r.Is(replica.Leading) {
+		start := r.Log().LogStartOffset()
 		// An object that begins at offset 105 may have the whole batch from 100 on.
 		if asked := min(start, r.erasure.goneBelow.Load()); asked > 0 && purged <= asked {
 			return false
 		}
-		return live && (purged >= start || !r.log().Config().CleanupCompact)
+		return live && (purged >= start || !r.Log().Config().CleanupCompact)
 	}
 	return live
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/logstore"
 	"github.com/kbroker/kbroker/internal/broker/repair"
+	"github.com/kbroker/kbroker/internal/broker/replica"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol"
 	"github.com/kbroker/kbroker/protocol/private"
@@ -24,38 +25,38 @@ func (b *Broker) newRepairs() *repair.Service {
 		SocketTimeout: func() time.Duration { return b.Config().Replication.SocketTimeout },
 		LogsOpened:    func() bool { return b.Image().Broker(b.o.NodeID) != nil },
 		Logs: func(yield func(*repair.Log) bool) {
-			b.replicas(func(r *replica) bool { return yield(r.damage) })
+			b.replicas(func(r *hosted) bool { return yield(r.damage) })
 		},
 	})
 }
 
 // logDamaged implements logstore.Options.Damaged.
-func logDamaged(owner logstore.Owner) { owner.(*replica).damage.DamageChanged() }
+func logDamaged(owner logstore.Owner) { owner.(*hosted).damage.DamageChanged() }
 
 // repairedReplica implements repair.Replica.
-type repairedReplica struct{ r *replica }
+type repairedReplica struct{ r *hosted }
 
-func (a repairedReplica) Stored() *logstore.Log         { return a.r.stored }
+func (a repairedReplica) Stored() *logstore.Log         { return a.r.Stored }
 func (a repairedReplica) Compaction() repair.Compaction { return a.r.compaction }
-func (a repairedReplica) State() *metadata.Partition    { return a.r.partitionState() }
-func (a repairedReplica) HasRole() bool                 { return a.r.hasRole() }
-func (a repairedReplica) SyncedEpoch() int32            { return a.r.syncedEpoch() }
-func (a repairedReplica) Refilling()                    { a.r.erasure.noteRefill(a.r.log().LogEndOffset()) }
-func (a repairedReplica) WakeReaders()                  { a.r.wakeReaders(anything) }
+func (a repairedReplica) State() *metadata.Partition    { return a.r.State() }
+func (a repairedReplica) HasRole() bool                 { return a.r.HasRole() }
+func (a repairedReplica) SyncedEpoch() int32            { return a.r.SyncedEpoch() }
+func (a repairedReplica) Refilling()                    { a.r.erasure.noteRefill(a.r.Log().LogEndOffset()) }
+func (a repairedReplica) WakeReaders()                  { a.r.WakeReaders() }
 
 func (a repairedReplica) Tier() repair.Tier {
-	if t := a.r.tier.Load(); t != nil {
+	if t := a.r.tier.Partition(); t != nil {
 		return t
 	}
 	return nil
 }
 
 func (a repairedReplica) Resign(reason string) {
-	a.r.resign(reason, func(p *metadata.Partition) bool { return len(p.ISR) > 1 })
+	a.r.Resign(reason, func(p *metadata.Partition) bool { return len(p.ISR) > 1 })
 }
 
 func (a repairedReplica) WithdrawDownloadReport() bool {
-	reported := a.r.download.reportedWhole(a.r.partitionState())
+	reported := a.r.tier.ReportedWhole(a.r.State())
 	if reported {
 		a.r.b.registration.ReportDirs(a.r)
 	}
@@ -92,8 +93,8 @@ func (b *Broker) readRange(req *private.RangeRequest) (res private.RangeResponse
 	if err != nil {
 		return res, err
 	}
-	if _, unverified := r.stored.UnverifiedFrom(); unverified || r.role.is(outdated) || r.stored.Incarnation() != req.Incarnation {
-		return res, fmt.Errorf("%s is not the replica that is asked for, or not verified: %w", r.tp, kerr.ReplicaNotAvailable)
+	if _, unverified := r.Stored.UnverifiedFrom(); unverified || r.Is(replica.Outdated) || r.Stored.Incarnation() != req.Incarnation {
+		return res, fmt.Errorf("%s is not the replica that is asked for, or not verified: %w", r.Name, kerr.ReplicaNotAvailable)
 	}
 	return r.damage.ReadRange(req)
 }

@@ -28,14 +28,14 @@ func TestDeleteRecordsWaitsForAllLiveReplicas(t *testing.T) {
 		require.Equal(t, DeletedRecords{LowWatermark: 2}, n.deleteRecords("t", 2, time.Minute))
 		require.Equal(t, 10*time.Millisecond, time.Since(begin), "followers are told at once, and report after one short fetch")
 		for id := int32(2); id <= 3; id++ {
-			require.EqualValues(t, 2, c.nodes[id].replica("t").log().LogStartOffset())
+			require.EqualValues(t, 2, c.nodes[id].replica("t").Log().LogStartOffset())
 		}
 
 		c.setCut(3, 1, true) // alive, but it does not fetch
 		got := n.deleteRecords("t", 3, time.Second)
 		require.ErrorIs(t, got.Err, kerr.RequestTimedOut)
 		require.EqualValues(t, 2, got.LowWatermark)
-		require.EqualValues(t, 3, n.replica("t").log().LogStartOffset(), "it goes on all the same")
+		require.EqualValues(t, 3, n.replica("t").Log().LogStartOffset(), "it goes on all the same")
 		done := make(chan DeletedRecords, 1)
 		go func() { done <- n.deleteRecords("t", -1, time.Minute) }()
 		time.Sleep(time.Second)
@@ -57,7 +57,7 @@ func TestDeleteRecordsDoesNotWaitForTheDead(t *testing.T) {
 		require.Equal(t, DeletedRecords{LowWatermark: 3}, n.deleteRecords("t", 3, time.Minute))
 		c.nodes[3].start()
 		c.settles("t")
-		require.EqualValues(t, 3, c.nodes[3].replica("t").log().LogStartOffset())
+		require.EqualValues(t, 3, c.nodes[3].replica("t").Log().LogStartOffset())
 	})
 }
 
@@ -90,7 +90,7 @@ func TestNewReplicaOfALogThatBeginsInABatch(t *testing.T) {
 		require.Equal(t, DeletedRecords{LowWatermark: 2}, c.nodes[1].deleteRecords("t", 2, time.Second))
 		c.reassign("t", 1, 2)
 		c.settles("t")
-		require.EqualValues(t, 2, c.nodes[2].replica("t").log().LogStartOffset())
+		require.EqualValues(t, 2, c.nodes[2].replica("t").Log().LogStartOffset())
 	})
 }
 
@@ -108,7 +108,7 @@ func TestDeleteRecordsSurvivesACrash(t *testing.T) {
 				c.nodes[2].crash(uint64(to), survives)
 				for _, n := range c.nodes {
 					n.start()
-					require.Equal(t, to, n.replica("t").log().LogStartOffset(), "broker %d, %d%%", n.id, survives)
+					require.Equal(t, to, n.replica("t").Log().LogStartOffset(), "broker %d, %d%%", n.id, survives)
 				}
 			})
 		}
@@ -127,7 +127,7 @@ func TestPowerLossAtEveryStepOfDeleteRecords(t *testing.T) {
 			if at >= 0 {
 				n.start()
 			}
-			o := n.replica("t").log().Offsets()
+			o := n.replica("t").Log().Offsets()
 			require.Contains(t, []int64{0, 2, 3}, o.LogStart)
 			require.EqualValues(t, 5, o.LogEnd)
 		})

@@ -97,7 +97,7 @@ func TestASecondSpellingLeavesTheFirstLogAlone(t *testing.T) {
 				n.crash(1, 100)
 				c.startInTurn(1)
 			}
-			require.EqualValues(t, 3, n.replica("orders").log().HighWatermark())
+			require.EqualValues(t, 3, n.replica("orders").Log().HighWatermark())
 			c.deleteTopic(deleted)
 			c.settles(kept)
 			require.True(t, n.holds(kept, "of "+kept))

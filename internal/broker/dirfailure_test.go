@@ -123,7 +123,7 @@ func TestLeaderOfADamagedLogIsReplaced(t *testing.T) {
 		n.crash(1, 100)
 		n.start()
 		c.settles(first[0])
-		require.Equal(t, n.replica(first[0]).stored.Dir().ID(), c.partition(first[0]).Directory(1))
+		require.Equal(t, n.replica(first[0]).Stored.Dir().ID(), c.partition(first[0]).Directory(1))
 	})
 }
 
@@ -197,13 +197,13 @@ func TestAReplicaLeavesADirectoryThatStaysOffline(t *testing.T) {
 		require.Equal(t, []int32{2}, c.partition(topic).ISR)
 		time.Sleep(20 * time.Minute)
 		require.ElementsMatch(t, []int32{1, 2}, c.partition(topic).ISR)
-		require.Equal(t, "data", n.replica(topic).stored.Dir().Path())
+		require.Equal(t, "data", n.replica(topic).Stored.Dir().Path())
 		c.nodes[c.partition(topic).Leader].keyed(topic, 0, "k", []byte("after"))
 		n.crash(1, 100) // and the disk is repaired
 		n.start()
 		c.settles(topic)
-		require.Equal(t, "data", n.replica(topic).stored.Dir().Path())
-		require.Equal(t, c.nodes[2].replica(topic).log().LogEndOffset(), n.replica(topic).log().LogEndOffset())
+		require.Equal(t, "data", n.replica(topic).Stored.Dir().Path())
+		require.Equal(t, c.nodes[2].replica(topic).Log().LogEndOffset(), n.replica(topic).Log().LogEndOffset())
 	})
 }
 
@@ -217,15 +217,15 @@ func TestFlushOfADeletedLogIsNoFailure(t *testing.T) {
 		n.faults.SetHook(func(c faultfs.Call) error {
 			if c.Op == faultfs.OpSyncDir && c.Path == "data" { // the folder has another name now
 				flushes++
-				r.stored.Flush()
+				r.Stored.Flush()
 			}
 			return nil
 		})
 		c.deleteTopic(topics[0])
 		n.faults.SetHook(nil)
 		require.Positive(t, flushes)
-		require.ErrorIs(t, r.log().Err(), partition.ErrDeleted)
-		r.stored.Flush()
-		require.NoError(t, r.stored.Err())
+		require.ErrorIs(t, r.Log().Err(), partition.ErrDeleted)
+		r.Stored.Flush()
+		require.NoError(t, r.Stored.Err())
 	})
 }

@@ -31,7 +31,7 @@ func (c *cluster) shortenLastLeader(minInSync, left int, told bool) {
 	c.nodes[1].deleteByHand(left, 100)
 }
 
-// broker.B8
+// replica.R6
 func TestShortLogDoesNotTruncateTheOthers(t *testing.T) {
 	for _, told := range []bool{true, false} {
 		for _, minInSync := range []int{1, 2} {

@@ -15,45 +15,30 @@ import (
 // syncPatience bounds a wait for a sync that Kafka does not have. These two requests then go on with the present high watermark.
 const syncPatience = 2 * time.Second
 
-// earlyAnswers remembers how far a replica's writes were answered before their sync.
-type earlyAnswers struct{ end atomic.Int64 }
-
-func (e *earlyAnswers) note(end int64) {
-	for old := e.end.Load(); old < end && !e.end.CompareAndSwap(old, end); old = e.end.Load() {
-	}
-}
-
 // commitWaits are the waits of one request for such writes.
 type commitWaits struct {
 	open    atomic.Int32
 	ended   loop.Hint
-	cancels []expirer
+	cancels []func()
 }
 
 // add begins to wait for a partition. It leaves any error to the request itself.
 func (w *commitWaits) add(b *Broker, topic string, partition int32) {
 	r, err := b.lookup(TopicRef{Name: topic}, partition)
-	if err != nil || len(r.partitionState().ISR) > 1 {
+	if err != nil {
 		return
 	}
-	offsets := r.log().Offsets()
-	end := min(r.early.end.Load(), offsets.LogEnd) // The log may have been truncated since.
-	if end <= offsets.HighWatermark {
-		return
-	}
-	// The sync may just have ended, and this request must not overtake the commit that follows it.
-	defer r.advanceHighWatermark(nil)
-	if !r.SyncDue() {
+	end, unsettled := r.AnsweredUncommitted()
+	if !unsettled {
 		return
 	}
 	if w.ended == nil {
 		w.ended = loop.NewHint()
 	}
-	w.open.Add(1)
-	_, epoch := r.currentLeader()
-	wait := &writeWait{r: r, until: untilFlushed}
-	if wait.begin(epoch, offsetWait{end, doneFunc(func(error) { w.open.Add(-1); w.ended.Wake() })}) {
-		w.cancels = append(w.cancels, wait.expire)
+	open, ended := &w.open, w.ended
+	open.Add(1)
+	if expire := r.OnSettled(end, func(error) { open.Add(-1); ended.Wake() }); expire != nil {
+		w.cancels = append(w.cancels, expire)
 	}
 }
 

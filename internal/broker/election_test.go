@@ -63,7 +63,7 @@ func TestProduceThatWaitsWhenTheLeaderResignsIsToldOfTheAppend(t *testing.T) {
 		waiting := n.produce("t", "a", -1, time.Minute)
 		time.Sleep(time.Second)
 		require.NoError(t, n.b.Registration().ControlledShutdown(t.Context(), nil))
-		require.EqualValues(t, 1, c.nodes[2].replica("t").log().LogEndOffset(), "the new leader has the record")
+		require.EqualValues(t, 1, c.nodes[2].replica("t").Log().LogEndOffset(), "the new leader has the record")
 		require.Equal(t, kerr.NotEnoughReplicasAfterAppend.Code, protocol.CodeOf((<-waiting).err))
 		require.Equal(t, kerr.NotLeaderForPartition.Code, protocol.CodeOf((<-n.produce("t", "b", -1, time.Minute)).err))
 	})

@@ -68,7 +68,7 @@ func TestAConsumerGetsPastTheEmptyBatchThatEndsAPass(t *testing.T) {
 
 // plant appends a batch for each letter: r has a record, e is empty, and c is an empty control batch as Apache Kafka leaves it.
 func (n *clusterNode) plant(letters string) {
-	log := n.replica("t").log()
+	log := n.replica("t").Log()
 	for _, letter := range letters {
 		b := record.Batch(batchOf(n.c.t, "v"))
 		if letter == 'c' {
@@ -125,7 +125,7 @@ func TestALogWithoutEmptyBatchesIsSentFromItsFileWithoutAFurtherRead(t *testing.
 				n.keyed("t", 0, fmt.Sprint(i/2), slices.Repeat([]byte("v"), 1000))
 			}
 			time.Sleep(time.Hour)
-			require.Equal(t, policy == "compact", n.replica("t").log().GapsBelow() > 0)
+			require.Equal(t, policy == "compact", n.replica("t").Log().GapsBelow() > 0)
 			addedReads := func(mode readfilter.Mode) int64 {
 				view, req := consumerView{n.replica("t")}, partition.ReadRequest{MaxBytes: 1 << 20, UpTo: partition.HighWatermark}
 				synctest.Wait()

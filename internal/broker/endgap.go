@@ -15,9 +15,9 @@ func endsInGap(log *partition.Partition, offset int64) bool {
 
 // passGap takes a consumer or a follower to the end of a log whose last offsets are compacted away. A pass keeps the last batch, but a restore can end
 // a log anywhere.
-func (r *replica) passGap(req *partition.ReadRequest, res *partition.ReadResult) (err error) {
+func (r *hosted) passGap(req *partition.ReadRequest, res *partition.ReadResult) (err error) {
 	if end := res.End(req.UpTo); req.MinOneBatch || req.MaxBytes >= record.HeaderSize {
-		res.Records, err = reader.EndOfGap(end, r.log().EpochAt(end-1))
+		res.Records, err = reader.EndOfGap(end, r.Log().EpochAt(end-1))
 		res.MayBeginEmpty, res.MayHaveEmpty = true, true
 	}
 	return err

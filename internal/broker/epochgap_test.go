@@ -98,7 +98,7 @@ func TestUncommittedRecordsInAGapAtTheLogStartAreTruncated(t *testing.T) {
 				c.nodes[1].keyed("t", 0, "alice", []byte("uncommitted"))
 			}
 		}, func() { c.nodes[2].deleteRecords("t", 2, time.Second) })
-		require.EqualValues(t, 2, c.nodes[3].replica("t").log().LogStartOffset())
+		require.EqualValues(t, 2, c.nodes[3].replica("t").Log().LogStartOffset())
 		c.requireSameTables(otherKeys)
 	})
 }
@@ -119,6 +119,6 @@ func TestVerificationCopiesTheEpochsOfAGap(t *testing.T) {
 		}))
 		c.startInTurn(3)
 		require.Greater(t, questions.Load(), int32(1))
-		require.Equal(t, c.nodes[2].replica("t").log().EpochsBelow(5), c.nodes[3].replica("t").log().EpochsBelow(5))
+		require.Equal(t, c.nodes[2].replica("t").Log().EpochsBelow(5), c.nodes[3].replica("t").Log().EpochsBelow(5))
 	})
 }

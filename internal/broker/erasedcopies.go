@@ -21,20 +21,20 @@ func (b *Broker) ReplicaOf(id model.PartitionID, q erasure.Question) (erasure.Re
 	if err != nil {
 		return erasure.Replica{}, err
 	}
-	refills, refilling := r.stored.Refills() // This comes first, so that the next answer differs if a job begins during this one.
-	log, state, t := r.log(), r.partitionState(), r.tier.Load()
+	refills, refilling := r.Stored.Refills() // This comes first, so that the next answer differs if a job begins during this one.
+	log, state, t := r.Log(), r.State(), r.tier.Partition()
 	if err := log.Err(); err != nil {
 		return erasure.Replica{}, err
 	}
 	found := erasure.Replica{
-		InSync: slices.Contains(state.ISR, b.o.NodeID), Matched: r.syncedEpoch() == state.LeaderEpoch, Refilling: refilling,
+		InSync: slices.Contains(state.ISR, b.o.NodeID), Matched: r.SyncedEpoch() == state.LeaderEpoch, Refilling: refilling,
 		Start: log.LogStartOffset(), End: log.LogEndOffset(), Memos: &r.erasure.records,
 	}
 	leads := state.Leader == b.o.NodeID
 	if leads {
 		found.EpochAt = log.EpochAt
 	}
-	found.ConfirmedStart, _ = r.stored.ConfirmedLogStart()
+	found.ConfirmedStart, _ = r.Stored.ConfirmedLogStart()
 	goneBelow := erasure.GoneBelow(q.Searched, found.ConfirmedStart)
 	r.erasure.goneBelow.Store(max(r.erasure.goneBelow.Load(), goneBelow))
 	var objects int64
@@ -42,12 +42,12 @@ func (b *Broker) ReplicaOf(id model.PartitionID, q erasure.Question) (erasure.Re
 		objects = erasure.TierVersion(t.Writable(), q.List, goneBelow)
 	}
 	disk, inTier := r.compaction.Erasure(eraser.Query{List: q.List, EmptyBelow: goneBelow, Reread: q.Reread})
-	found.Disk = erasure.Copy{Pending: pendingIn(&disk, "segments"), First: disk.First, Leftovers: r.stored.Leftovers,
+	found.Disk = erasure.Copy{Pending: pendingIn(&disk, "segments"), First: disk.First, Leftovers: r.Stored.Leftovers,
 		Version: erasure.Fingerprint(refills, disk.Changes, int64(state.LeaderEpoch))}
 	switch {
 	case t == nil:
 	case inTier == nil:
-		return found, fmt.Errorf("%s is opening or closing its tier", r.tp)
+		return found, fmt.Errorf("%s is opening or closing its tier", r.Name)
 	case leads:
 		found.Tier = &erasure.Copy{Pending: pendingIn(inTier, "objects"), First: inTier.First, Leftovers: t.Leftovers,
 			Version: erasure.Fingerprint(objects, inTier.Changes)}

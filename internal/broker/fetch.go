@@ -12,8 +12,10 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/readfilter"
+	"github.com/kbroker/kbroker/internal/broker/replica"
 	"github.com/kbroker/kbroker/internal/tier/reader"
 	"github.com/kbroker/kbroker/partition"
+	"github.com/kbroker/kbroker/replication/isr"
 )
 
 // Fetch answers at once if there are enough bytes, there is something to report, or the request may not wait.
@@ -49,7 +51,7 @@ type fetchOp struct {
 	// tierFailed is set once a result has had a tierErr.
 	tierFailed bool
 	// held has the consumers that a follower's positions have given something to read.
-	held wakeups
+	held replica.Wakeups
 
 	// These fields are used once the request has parked.
 	claims  atomic.Int32
@@ -93,7 +95,7 @@ func (op *fetchOp) read(arrival bool) (ready bool) {
 		asked = asked || op.req.Partitions[i].Err == nil
 	}
 	if arrival && op.req.ReplicaID >= 0 {
-		op.held.release()
+		op.held.Release()
 		for i := range op.results {
 			if op.results[i].postponed {
 				ready = op.readOne(i, op.bytes == 0, false) || ready
@@ -130,7 +132,7 @@ func (op *fetchOp) readOne(i int, first, arrival bool) (urgent bool) {
 	}
 	r, err := op.b.lookup(p.Topic, p.Partition)
 	if err == nil && op.req.ReplicaID < 0 && op.req.ReplicaID != debugConsumer {
-		err = op.b.o.Staleness.CheckRead(r.partitionState())
+		err = op.b.o.Staleness.CheckRead(r.State())
 	}
 	if err != nil {
 		res.Err = err
@@ -143,7 +145,7 @@ func (op *fetchOp) readOne(i int, first, arrival bool) (urgent bool) {
 		next = op.subscribe(r, p.Watched)
 	}
 	if op.admit(r, p, res, arrival) {
-		if arrival && op.req.ReplicaID >= 0 && p.Offset < r.log().LogEndOffset() {
+		if arrival && op.req.ReplicaID >= 0 && p.Offset < r.Log().LogEndOffset() {
 			op.postpone(r, p, res, next)
 			return false
 		}
@@ -153,7 +155,7 @@ func (op *fetchOp) readOne(i int, first, arrival bool) (urgent bool) {
 		op.sendBackToLeader(r, res)
 	}
 	if op.req.ReplicaID >= 0 && res.Err == nil {
-		res.Read.LogStartOffset = r.logStartFor(op.req.ReplicaID)
+		res.Read.LogStartOffset = r.LogStartFor(op.req.ReplicaID)
 	}
 	if p.Watched != nil {
 		op.setSeen(r, p.Watched, op.seenIn(r, p, res), res.Read.Len() >= max(1, int(p.MaxBytes)))
@@ -173,7 +175,7 @@ func (res *FetchedPartition) reset() {
 }
 
 // postpone leaves a partition to a later readOne, which gets back where the last read has ended.
-func (op *fetchOp) postpone(r *replica, p *FetchPartition, res *FetchedPartition, next partition.Position) {
+func (op *fetchOp) postpone(r *hosted, p *FetchPartition, res *FetchedPartition, next partition.Position) {
 	res.postponed = true
 	if p.Watched != nil {
 		op.setSeen(r, p.Watched, seen{offset: unseen.offset, next: next}, false)
@@ -182,14 +184,14 @@ func (op *fetchOp) postpone(r *replica, p *FetchPartition, res *FetchedPartition
 
 // continuesInNextSegment reports whether there are readable records in a later segment. A read stays in one segment, so
 // waiting would add nothing to it.
-func (op *fetchOp) continuesInNextSegment(r *replica, p *FetchPartition, res *FetchedPartition) bool {
+func (op *fetchOp) continuesInNextSegment(r *hosted, p *FetchPartition, res *FetchedPartition) bool {
 	if res.size == 0 || op.missingBytes() <= 0 {
 		return false
 	}
 	if res.cold || res.filtered { // a read also stays in one file of the tier's cache, and the filter copies only so much
 		return true
 	}
-	next, ok := r.log().NextSegment(p.Offset)
+	next, ok := r.Log().NextSegment(p.Offset)
 	return ok && next < res.Read.End(op.bound())
 }
 
@@ -207,9 +209,9 @@ func (op *fetchOp) logStartLags(p *FetchPartition, res *FetchedPartition) bool {
 
 // admit checks a request for a partition against the replica's role. It reports whether the log is to be read. Otherwise it
 // has filled in the result.
-func (op *fetchOp) admit(r *replica, p *FetchPartition, res *FetchedPartition, arrival bool) bool {
+func (op *fetchOp) admit(r *hosted, p *FetchPartition, res *FetchedPartition, arrival bool) bool {
 	follower := op.req.ReplicaID >= 0
-	err := r.checkLeaderEpoch(p.CurrentLeaderEpoch, follower || !op.req.AnyReplica)
+	err := r.CheckLeaderEpoch(p.CurrentLeaderEpoch, follower || !op.req.AnyReplica)
 	if err == nil && follower {
 		err = r.checkFollower(op.req.ReplicaID, p)
 	}
@@ -227,23 +229,47 @@ func (op *fetchOp) admit(r *replica, p *FetchPartition, res *FetchedPartition, a
 		r.reportBounds(res)
 		return false
 	}
-	if o := r.log().Offsets(); arrival && follower && p.Offset >= o.LogStart && p.Offset <= o.LogEnd {
-		op.held.reading = p.Watched
-		if err := r.fetchedBy(&op.req, p, &op.held); err != nil {
+	if o := r.Log().Offsets(); arrival && follower && p.Offset >= o.LogStart && p.Offset <= o.LogEnd {
+		if err := op.recordPosition(r, p); err != nil {
 			r.failFetch(res, err)
 			return false
 		}
 	}
 	if follower && !arrival {
-		p.behind = r.outsideISR(op.req.ReplicaID)
+		p.behind = r.OutsideISR(op.req.ReplicaID)
 	}
 	return true
+}
+
+// checkFollower refuses a follower that must not copy the log now.
+func (r *hosted) checkFollower(id int32, p *FetchPartition) error {
+	if err := r.CheckFollower(id, p.Offset, p.LastFetchedEpoch); err != nil {
+		return err
+	}
+	if r.compaction.CatchingUp(r.State(), p.Offset) {
+		return fmt.Errorf("%s must be compacted before it is copied: %w", r.Name, kerr.ReplicaNotAvailable)
+	}
+	return nil
+}
+
+// recordPosition takes a follower's fetch as its acknowledgement of all records below the offset. That may commit them.
+func (op *fetchOp) recordPosition(r *hosted, p *FetchPartition) (err error) {
+	f := isr.Fetch{
+		Replica: op.req.ReplicaID, Incarnation: p.FollowerIncarnation, BrokerEpoch: op.req.ReplicaEpoch,
+		Offset: p.Offset, LogStart: p.FollowerLogStartOffset, KnowsEpoch: p.CurrentLeaderEpoch >= 0,
+	}
+	op.held.Reading = nil
+	if p.Watched != nil {
+		f.Session, op.held.Reading = p.Watched, &p.Watched.subscription
+	}
+	p.behind, err = r.FetchedBy(&f, p.CurrentLeaderEpoch, &op.held)
+	return err
 }
 
 // readLog reads what the request's budget leaves, given where the last read of the partition has ended. If first is set,
 // nothing was read yet, and one whole batch is returned even if it exceeds the limits. Otherwise a consumer could never
 // get past it (KIP-74).
-func (op *fetchOp) readLog(r *replica, p *FetchPartition, res *FetchedPartition, next partition.Position, first bool) {
+func (op *fetchOp) readLog(r *hosted, p *FetchPartition, res *FetchedPartition, next partition.Position, first bool) {
 	budget := int(op.req.MaxBytes) - op.bytes
 	if op.req.ReplicaID >= 0 && r.throttlesLeader() {
 		res.throttled = true
@@ -270,7 +296,7 @@ func (op *fetchOp) readLog(r *replica, p *FetchPartition, res *FetchedPartition,
 	case res.Err != nil && reader.NotYet(res.Err):
 		op.awaitTier(res)
 	case res.Err != nil:
-		res.Err = fmt.Errorf("fetch %s at %d: %w", r.tp, p.Offset, res.Err)
+		res.Err = fmt.Errorf("fetch %s at %d: %w", r.Name, p.Offset, res.Err)
 	case op.req.ReplicaID < 0 && res.Read.Len() > 0 && !res.cold:
 		r.noteRead(p.Offset)
 	}
@@ -279,49 +305,33 @@ func (op *fetchOp) readLog(r *replica, p *FetchPartition, res *FetchedPartition,
 
 // readForConsumer reads from the disk or the tier, wherever the next batch is. cold is set if the tier has answered.
 // After a gap it moves the offset of req. The result may have erased records, which consumerView hides.
-func (r *replica) readForConsumer(next partition.Position, req *partition.ReadRequest) (read partition.ReadResult, cold bool, _ error) {
-	gate := r.stored.ReadGate(req.Offset)
+func (r *hosted) readForConsumer(next partition.Position, req *partition.ReadRequest) (read partition.ReadResult, cold bool, _ error) {
+	gate := r.Stored.ReadGate(req.Offset)
 	gate.Enter()
 	defer func() {
 		gate.Leave()
 		read.Records.ReadThrough(gate)
 	}()
-	src, tiered := r.coldSource()
-	if tiered && src.awaitsManifest(req.Offset) {
-		return r.emptyRead(), true, reader.ErrPending
+	if src, ok := r.tier.Source(); ok {
+		return r.readWithTier(src, next, req)
 	}
-	for damagedAt := int64(-1); ; {
-		log := r.log()
-		if tiered && (req.Offset < r.diskFrom() || req.Offset == damagedAt) && req.Offset >= log.LogStartOffset() && log.Err() == nil {
-			res, after, err := r.readCold(src, req)
-			if after > 0 && after >= res.End(req.UpTo) {
-				err = r.passGap(req, &res)
-				return res, true, err
-			}
-			if after == 0 {
-				return res, true, err
-			}
-			req.Offset = after
-			continue
-		}
-		res, err := r.readDisk(next, req)
-		switch {
-		case err == nil:
-			return res, false, nil
-		case tiered && req.Offset != damagedAt && src.replacesDamage(req.Offset, err):
-			damagedAt = req.Offset
-		case !errors.Is(err, partition.ErrBelowLocalStart):
-			return res, false, r.diskReadError(err)
-		case !tiered:
-			return res, false, r.tierMissing()
-		} // The segment has just been dropped.
+	read, err := r.readDisk(next, req)
+	if errors.Is(err, partition.ErrBelowLocalStart) {
+		return read, false, r.tier.Missing()
 	}
+	return read, false, r.diskReadError(err)
+}
+
+// emptyRead returns a result with the log's offsets and no records.
+func (r *hosted) emptyRead() partition.ReadResult {
+	o := r.Log().Offsets()
+	return partition.ReadResult{LogStartOffset: o.LogStart, LastStableOffset: o.LastStable, HighWatermark: o.HighWatermark, LogEndOffset: o.LogEnd}
 }
 
 // readDisk reads the local log for a consumer or a follower. Both advance only by batches, so if compaction has left none between
 // the offset and the end, they get an empty batch that takes them there (endgap.go).
-func (r *replica) readDisk(next partition.Position, req *partition.ReadRequest) (partition.ReadResult, error) {
-	log := r.log()
+func (r *hosted) readDisk(next partition.Position, req *partition.ReadRequest) (partition.ReadResult, error) {
+	log := r.Log()
 	res, err := log.ReadAfter(next, *req)
 	if err == nil && res.Len() == 0 && req.MinOneBatch && req.Offset < res.End(req.UpTo) && endsInGap(log, req.Offset) {
 		err = r.passGap(req, &res)
@@ -330,11 +340,11 @@ func (r *replica) readDisk(next partition.Position, req *partition.ReadRequest) 
 }
 
 // diskReadError reacts to a failed read of the log, and returns the error for the client.
-func (r *replica) diskReadError(err error) error {
+func (r *hosted) diskReadError(err error) error {
 	if err == nil {
 		return nil
 	}
-	r.stored.HandleError(err)
+	r.Stored.HandleError(err)
 	return r.damage.ReadError(err)
 }
 
@@ -352,29 +362,29 @@ func (op *fetchOp) filterMode() readfilter.Mode {
 }
 
 // failFetch records an error and the current leader.
-func (r *replica) failFetch(res *FetchedPartition, err error) {
+func (r *hosted) failFetch(res *FetchedPartition, err error) {
 	res.Err = err
-	res.LeaderID, res.LeaderEpoch = r.currentLeader()
+	res.LeaderID, res.LeaderEpoch = r.CurrentLeader()
 }
 
 // reportBounds fills in the log's offsets for an answer without records.
-func (r *replica) reportBounds(res *FetchedPartition) {
-	o := r.log().Offsets()
+func (r *hosted) reportBounds(res *FetchedPartition) {
+	o := r.Log().Offsets()
 	res.Read.HighWatermark, res.Read.LastStableOffset, res.Read.LogStartOffset = o.HighWatermark, o.LastStable, o.LogStart
 }
 
 // diverges checks the requester's last fetched epoch (KIP-595). It returns true after filling in where to truncate, or an error.
-func (r *replica) diverges(p *FetchPartition, res *FetchedPartition) bool {
+func (r *hosted) diverges(p *FetchPartition, res *FetchedPartition) bool {
 	if p.LastFetchedEpoch < 0 {
 		return false
 	}
-	epoch, end := r.log().EpochEnd(p.LastFetchedEpoch)
+	epoch, end := r.Log().EpochEnd(p.LastFetchedEpoch)
 	if end < 0 {
-		res.Err = fmt.Errorf("fetch %s: nothing is known of leader epoch %d: %w", r.tp, p.LastFetchedEpoch, kerr.OffsetOutOfRange)
+		res.Err = fmt.Errorf("fetch %s: nothing is known of leader epoch %d: %w", r.Name, p.LastFetchedEpoch, kerr.OffsetOutOfRange)
 		return true
 	}
-	if start := r.log().LogStartOffset(); p.Offset < start { // no truncation would bring the requester into range
-		res.Err = fmt.Errorf("fetch %s at %d: the log starts at %d: %w", r.tp, p.Offset, start, kerr.OffsetOutOfRange)
+	if start := r.Log().LogStartOffset(); p.Offset < start { // no truncation would bring the requester into range
+		res.Err = fmt.Errorf("fetch %s at %d: the log starts at %d: %w", r.Name, p.Offset, start, kerr.OffsetOutOfRange)
 		return true
 	}
 	if epoch < p.LastFetchedEpoch || end < p.Offset {

@@ -16,16 +16,16 @@ import (
 
 // checkTombstones compares a consumer's offset with the tombstones that were released for removal, and takes the records back
 // if the consumer has to start over. It follows the read, so that it knows of every removal that the read has met.
-func (op *fetchOp) checkTombstones(r *replica, p *FetchPartition, res *FetchedPartition, arrival bool) {
+func (op *fetchOp) checkTombstones(r *hosted, p *FetchPartition, res *FetchedPartition, arrival bool) {
 	if op.req.Client.Host == "" || res.Err != nil || op.b.o.Clients == nil {
 		return
 	}
-	log := r.log()
+	log := r.Log()
 	cfg := log.Config()
-	if !cfg.CleanupCompact || model.IsInternalTopic(r.tp.Topic) {
+	if !cfg.CleanupCompact || model.IsInternalTopic(r.Name.Topic) {
 		return
 	}
-	img, id := op.b.newest.Load(), model.PartitionID{Topic: r.stored.TopicID(), Partition: p.Partition}
+	img, id := op.b.newest.Load(), model.PartitionID{Topic: r.Stored.TopicID(), Partition: p.Partition}
 	f := clients.Fetch{Client: op.req.Client, Partition: id, Offset: p.Offset, Arrival: arrival, ReadCommitted: op.req.ReadCommitted,
 		LogStart: res.Read.LogStartOffset, End: res.Read.HighWatermark, Image: img, Config: cfg, NowMs: time.Now().UnixMilli()}
 	if f.ReadCommitted {
@@ -46,14 +46,14 @@ func (op *fetchOp) checkTombstones(r *replica, p *FetchPartition, res *FetchedPa
 	}
 	res.Read.Release()
 	if res.Read = r.emptyRead(); verdict == clients.Refuse {
-		res.Err = fmt.Errorf("fetch %s at %d: tombstones below %d were removed: %w", r.tp, p.Offset, removal.Below, kerr.OffsetOutOfRange)
+		res.Err = fmt.Errorf("fetch %s at %d: tombstones below %d were removed: %w", r.Name, p.Offset, removal.Below, kerr.OffsetOutOfRange)
 	}
 }
 
 // beginRead tells the tracker that a client without state is going to read from the offset that it has found by time.
 func (q *offsetQuery) beginRead(req *ListOffsetsRequest, offset int64) {
-	r, log := q.r, q.r.log()
-	img, id := r.b.newest.Load(), model.PartitionID{Topic: r.stored.TopicID(), Partition: q.p.Partition}
+	r, log := q.r, q.r.Log()
+	img, id := r.b.newest.Load(), model.PartitionID{Topic: r.Stored.TopicID(), Partition: q.p.Partition}
 	removal := img.Removal(id)
 	if r.b.o.Clients == nil || removal == nil || removal.LeaderEpoch == model.NoEpoch || offset >= removal.CompactedBelow() {
 		return
@@ -70,13 +70,13 @@ func hasTransactions(log *partition.Partition, c clients.Client) bool {
 }
 
 // noteWrite tells the tracker how far a client has written, because the owner of a changelog resumes there.
-func (r *replica) noteWrite(c clients.Client, end int64) {
-	b, cfg := r.b, r.log().Config()
-	if !cfg.CleanupCompact || c.Host == "" || b.o.Clients == nil || model.IsInternalTopic(r.tp.Topic) {
+func (r *hosted) noteWrite(c clients.Client, end int64) {
+	b, cfg := r.b, r.Log().Config()
+	if !cfg.CleanupCompact || c.Host == "" || b.o.Clients == nil || model.IsInternalTopic(r.Name.Topic) {
 		return
 	}
 	if nowMs := time.Now().UnixMilli(); r.consumers.FollowsWriter(c.ID, nowMs) {
-		id := model.PartitionID{Topic: r.stored.TopicID(), Partition: r.tp.Partition}
+		id := model.PartitionID{Topic: r.Stored.TopicID(), Partition: r.Name.Partition}
 		b.o.Clients.Wrote(&r.consumers, &clients.Fetch{Client: c, Partition: id, End: end, Image: b.newest.Load(), Config: cfg, NowMs: nowMs})
 	}
 }

@@ -39,12 +39,12 @@ func (op *fetchOp) watchWithoutSession() {
 }
 
 // claim reports whether the caller has become the one that works on the request. Otherwise the goroutine that does will
-// look once more, so nobody ever waits for a request. The claim of an answered request is never given up (broker.B4).
+// look once more, so nobody ever waits for a request. The claim of an answered request is never given up (replica.R1X).
 func (op *fetchOp) claim() bool { return op.claims.Add(1) == 1 }
 
-// wake lets the request read again. That happens on a goroutine of its own, because the caller is a producer or a
+// Wake lets the request read again. That happens on a goroutine of its own, because the caller is a producer or a
 // follower, and a read may wait for the disk. The goroutine ends with the answer at the latest.
-func (op *fetchOp) wake() {
+func (op *fetchOp) Wake() {
 	switch {
 	case !op.claim():
 	case op.b.o.Scheduler != nil: // the simulator runs one thing at a time, and its reads do not wait
@@ -130,9 +130,9 @@ func (op *fetchOp) recount() bool {
 }
 
 // seenIn returns where a read of a replica has ended.
-func (op *fetchOp) seenIn(r *replica, p *FetchPartition, res *FetchedPartition) seen {
+func (op *fetchOp) seenIn(r *hosted, p *FetchPartition, res *FetchedPartition) seen {
 	s := unseen
-	s.log, s.offset = r.log(), res.Read.End(op.bound())
+	s.log, s.offset = r.Log(), res.Read.End(op.bound())
 	if res.Err != nil || res.filtered {
 		return s
 	}

@@ -73,13 +73,20 @@ func (n *clusterNode) park(req FetchRequest, session bool, topics ...string) *pa
 		releaseAll(out)
 		f.bytes <- sum
 	})
-	r := n.replica(topics[0])
-	r.waits.Lock()
-	defer r.waits.Unlock()
-	if list := r.readers(boundOf(&req)); !list.empty() {
-		f.op = list.head.prev.v.watch.mu.op.(*fetchOp)
+	if watched := firstWatched(&req, w, topics[0]); watched != nil {
+		watched.watch.mu.Lock()
+		defer watched.watch.mu.Unlock()
+		f.op, _ = watched.watch.mu.op.(*fetchOp)
 	}
 	return f
+}
+
+// firstWatched returns the place of a request's first topic. A request without a session gets it only when it begins to wait.
+func firstWatched(req *FetchRequest, w *watcher, topic string) *Watched {
+	if req.Watch != nil {
+		return &w.parts[topic].place
+	}
+	return req.Partitions[0].Watched
 }
 
 // answered reports whether the request has its answer once the broker is at rest.
@@ -146,7 +153,7 @@ func TestWritesOnlyCountForAWaitingFollower(t *testing.T) {
 		}
 		require.Zero(t, reads.Load())
 		time.Sleep(5 * time.Second)
-		require.EqualValues(t, 3, c.nodes[1].replica(topics[0]).log().HighWatermark())
+		require.EqualValues(t, 3, c.nodes[1].replica(topics[0]).Log().HighWatermark())
 	})
 }
 
@@ -232,7 +239,7 @@ func TestASlowFetchDelaysNobodyAndKeepsItsDeadline(t *testing.T) {
 				for !f.answered() {
 					before := time.Now()
 					n.must("hot", "x")
-					n.replica("cold").wakeReaders(anything) // the worst case: every write needs a slow read
+					n.replica("cold").WakeReaders() // the worst case: every write needs a slow read
 					require.Equal(t, before, time.Now())
 					require.LessOrEqual(t, time.Since(begin), maxWait+2*slowRead)
 					time.Sleep(5 * time.Millisecond)
@@ -254,7 +261,7 @@ func TestFetchDoesNotWaitAtTheEndOfAnOlderSegment(t *testing.T) {
 		time.Sleep(time.Minute)
 		require.False(t, f.answered())
 		n.must("a", "y")
-		require.Len(t, n.replica("a").log().Segments(), 2)
+		require.Len(t, n.replica("a").Log().Segments(), 2)
 		require.True(t, f.answered())
 	})
 }
@@ -281,7 +288,7 @@ func TestFetchIsAnsweredExactlyAtItsMinimum(t *testing.T) {
 			for written < int(req.MinBytes) {
 				require.False(t, f.answered(), "seed %d", seed)
 				if rng.IntN(5) == 0 {
-					n.replica(topics[rng.IntN(len(topics))]).wakeReaders(anything)
+					n.replica(topics[rng.IntN(len(topics))]).WakeReaders()
 				}
 				write()
 			}
@@ -299,7 +306,7 @@ func TestAnErrorEndsTheWaitForMinBytes(t *testing.T) {
 		c.createTopic("a", []int32{1})
 		answer := n.watcher(FetchRequest{ReplicaID: -1, MinBytes: 1000}, "a").begin(time.Hour)
 		n.must("a", "x")
-		n.replica("a").wakeReaders(anything)
+		n.replica("a").WakeReaders()
 		synctest.Wait()
 		begin := time.Now()
 		n.replica("a").retire()

@@ -71,6 +71,6 @@ func TestAppendsDuringASyncShareTheNext(t *testing.T) {
 		}
 		synctest.Wait()
 		require.EqualValues(t, 2, syncs.Load())
-		require.EqualValues(t, 11, n.replica("slow").log().RecoveryPoint())
+		require.EqualValues(t, 11, n.replica("slow").Log().RecoveryPoint())
 	})
 }

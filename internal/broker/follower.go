@@ -7,13 +7,13 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/logstore"
+	"github.com/kbroker/kbroker/internal/broker/replica"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/replication"
 )
 
 // follow passes the current roles of replicas to the fetchers.
-func (b *Broker) follow(rs ...*replica) {
+func (b *Broker) follow(rs ...*hosted) {
 	if b.fetchers == nil || len(rs) == 0 {
 		return
 	}
@@ -22,30 +22,30 @@ func (b *Broker) follow(rs ...*replica) {
 	var release []model.PartitionID
 	var follow []replication.Assignment
 	for i, r := range rs {
-		r.role.RLock()
-		switch {
-		case r.role.is(retired): // its key may already belong to the next incarnation
-		case r.log() == nil || r.log().Err() != nil || r.role.leads() || r.role.leader == model.NoLeader:
-			release = append(release, r.key())
-		default:
-			follow = append(slices.Grow(follow, len(rs)-i), replication.Assignment{
-				Key: r.key(), Name: r.tp, Leader: r.role.leader, LeaderEpoch: r.role.epoch, Incarnation: r.stored.Incarnation(),
-				Directory: r.stored.Dir().ID(), Replica: r, Abilities: r, Resumable: r.verifiable(),
-			})
-		}
-		r.role.RUnlock()
+		r.Hold(func(role replica.Role) {
+			switch {
+			case role.Kind == replica.Retired: // Its key may already belong to the next incarnation.
+			case r.Log() == nil || r.Log().Err() != nil || !role.Admits(replica.Fetcher, role.Epoch):
+				release = append(release, r.PartitionID())
+			default:
+				follow = append(slices.Grow(follow, len(rs)-i), replication.Assignment{
+					Key: r.PartitionID(), Name: r.Name, Leader: role.Leader, LeaderEpoch: role.Epoch, Incarnation: r.Stored.Incarnation(),
+					Directory: r.Stored.Dir().ID(), Replica: r, Abilities: r, Resumable: r.verifiable(),
+				})
+			}
+		})
 	}
 	b.fetchers.Change(release, follow)
 }
 
 // unfollow stops fetching for retired replicas.
-func (b *Broker) unfollow(rs []*replica) {
+func (b *Broker) unfollow(rs []*hosted) {
 	if b.fetchers == nil || len(rs) == 0 {
 		return
 	}
 	keys := make([]model.PartitionID, len(rs))
 	for i, r := range rs {
-		keys[i] = r.key()
+		keys[i] = r.PartitionID()
 	}
 	b.assigning.Lock()
 	defer b.assigning.Unlock()
@@ -65,88 +65,28 @@ func (b *Broker) hasExtendedSessions(leader int32) bool {
 	return img.Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelFollowerSessions && img.Policy().PrivateMessagesWith(leader)
 }
 
-func (r *replica) key() model.PartitionID {
-	return model.PartitionID{Topic: r.stored.TopicID(), Partition: r.tp.Partition}
-}
-
-// WhileFollowing implements replication.Follower.
-func (r *replica) WhileFollowing(leaderEpoch int32, fn func(*partition.Partition)) bool {
-	r.role.RLock()
-	defer r.role.RUnlock()
-	if r.role.leads() || r.role.leader == model.NoLeader || r.role.epoch != leaderEpoch {
-		return false
-	}
-	fn(r.log())
-	return true
-}
-
 // LogChanged implements replication.Follower.
-func (r *replica) LogChanged(m replication.LogChange) {
-	r.erasure.noteFetched(r.log().Offsets(), m.CatchUpTo)
-	r.firstCopy.noteFetched(m, r.log().LogEndOffset())
-	if m.HighWatermark {
-		r.stored.HighWatermarkChanged()
-		r.compaction.Committed()
+func (r *hosted) LogChanged(c replication.LogChange) {
+	r.erasure.noteFetched(r.Log().Offsets(), c.CatchUpTo)
+	r.catchUpTo.Store(c.CatchUpTo)
+	r.b.stats.bytesReplicated.Add(int64(c.Bytes))
+	r.recordReceived(c.Bytes)
+	if !c.Behind {
+		r.wrote(c.Bytes)
 	}
-	if m.FlushDue {
-		r.compaction.Grown()
-	}
-	if m.LogStart || m.Truncated {
-		r.stored.BoundsChanged()
-	}
-	if m.FlushDue {
-		r.flushAfterRoll(m.Bytes > 0)
-	}
-	if m.Truncated {
-		r.compaction.Truncated()
-		r.stopIfOutdated()
-	}
-	r.catchUpTo.Store(m.CatchUpTo)
-	r.b.stats.bytesReplicated.Add(int64(m.Bytes))
-	r.recordReceived(m.Bytes)
-	if !m.Behind {
-		r.wrote(m.Bytes)
-	}
-	if m.LogStart || m.Truncated {
-		r.wakeReaders(anything)
-	} else {
-		r.wakeReaders(replicated)
-	}
+	r.Fetched(c)
 }
 
 // MatchedLeader implements replication.Follower.
-func (r *replica) MatchedLeader(leaderEpoch int32) {
-	r.matchedIn.Store(leaderEpoch + 1)
+func (r *hosted) MatchedLeader(leaderEpoch int32) {
+	r.Matched(leaderEpoch)
 	r.compaction.MatchedLeader(leaderEpoch)
 }
 
-// FetchFailed implements replication.Follower.
-func (r *replica) FetchFailed(err error) { r.stored.HandleError(err) }
-
-// SyncLogStart implements replication.Follower.
-func (r *replica) SyncLogStart() error { return r.stored.SyncLogStart() }
-
-// SavedLogStart implements replication.Follower.
-func (r *replica) SavedLogStart() int64 { return r.stored.SavedLogStart() }
-
-// RunTruncation implements replication.LogOwner.
-func (r *replica) RunTruncation(fn func() error) error { return r.runJob(logstore.Truncation, fn) }
-
-// RunTrim implements replication.LogOwner.
-func (r *replica) RunTrim(fn func() error) error {
-	defer r.compaction.Check() // values below the new start may be due for a pass
-	return r.runJob(logstore.Trim, fn)
-}
-
 // RunVerification implements replication.LogOwner.
-func (r *replica) RunVerification(ctx context.Context, fn func(context.Context) error) error {
+func (r *hosted) RunVerification(ctx context.Context, fn func(context.Context) error) error {
 	defer r.compaction.Check()
-	return r.stored.Do(ctx, logstore.Verification, fn)
-}
-
-// runJob runs a change of the log that is too short to be canceled.
-func (r *replica) runJob(kind logstore.Kind, fn func() error) error {
-	return r.stored.Do(context.Background(), kind, func(context.Context) error { return fn() })
+	return r.Stored.Do(ctx, logstore.Verification, fn)
 }
 
 // FollowerProblems says what keeps this broker's replicas out of the ISR, and which followers hold up its writes, for kbroker health.

@@ -29,11 +29,11 @@ func TestDirectoriesStayOnlineWithoutSpaceOrDescriptors(t *testing.T) {
 				c.configure(first[0], "retention.ms", "1")
 				time.Sleep(2 * time.Minute)
 				require.Len(t, onlineDirs(n.b), 2)
-				require.NoError(t, n.replica(first[0]).log().Err())
+				require.NoError(t, n.replica(first[0]).Log().Err())
 				rule.Remove()
 				n.must(first[1], "b")
 				n.must(second[1], "b")
-				require.Eventually(t, func() bool { return n.replica(first[0]).log().LogStartOffset() == 1 }, time.Minute, time.Second)
+				require.Eventually(t, func() bool { return n.replica(first[0]).Log().LogStartOffset() == 1 }, time.Minute, time.Second)
 			})
 		})
 	}

@@ -1,171 +1,98 @@
 package broker
 
 import (
-	"errors"
-	"fmt"
-	"slices"
-	"strings"
 	"sync/atomic"
-
-	"github.com/twmb/franz-go/pkg/kerr"
+	"time"
 
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/broker/logstore"
-	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/internal/broker/compaction"
+	"github.com/kbroker/kbroker/internal/broker/readfilter"
+	"github.com/kbroker/kbroker/internal/broker/repair"
+	"github.com/kbroker/kbroker/internal/broker/replica"
+	"github.com/kbroker/kbroker/internal/broker/tiered"
+	"github.com/kbroker/kbroker/internal/coordinator/readers/clients"
 )
 
-// hostedTopic holds this broker's replicas of one topic. Requests find it by name or id without a lock; it changes only
-// under Broker.applying.
-type hostedTopic struct {
-	name    string
-	parts   atomic.Pointer[[]*replica] // indexed by partition; nil where this broker has no replica
-	traffic trafficSlot
-	// ackedEarly is set by a write with acks=1 or acks=0, and reset by the next heartbeat.
-	ackedEarly atomic.Bool
+// hosted joins one replica with the features that use its log. It has no lock of its own. It is the replica's Host, so this file lists
+// who hears of a new role and of a change of the log.
+type hosted struct {
+	replica.Replica
+	b     *Broker
+	topic *hostedTopic
+	// compaction is nil if the log could not be opened.
+	compaction *compaction.Replica
+	tier       tiered.Replica
+	damage     *repair.Log
+	erasure    erasureState
+	filter     readfilter.Filter
+	// consumers are the clients that read a compacted log from its start.
+	consumers clients.Partition
+	// consumedUntil is 0 unless a consumer has read this replica as a follower; see HasConsumers.
+	consumedUntil atomic.Int64
+	// catchUpTo is replication.LogChange.CatchUpTo of the last change.
+	catchUpTo atomic.Int64
+	// throttled is nil until the topic has a list of throttled replicas (throttle.go).
+	throttled atomic.Pointer[throttledSides]
 }
 
-func (h *hostedTopic) all() []*replica { return *h.parts.Load() }
-
-func (h *hostedTopic) replica(i int32) *replica {
-	ps := h.all()
-	if i < 0 || int(i) >= len(ps) {
-		return nil
-	}
-	return ps[i]
+// newHosted returns a replica without a log or a role.
+func newHosted(b *Broker, h *hostedTopic, partition int32) *hosted {
+	r := &hosted{b: b, topic: h}
+	r.Init(&b.shared, r, model.TopicPartition{Topic: h.name, Partition: partition})
+	r.tier.Init(b.tiered, &r.Replica, tierHost{r})
+	r.damage = b.repairs.NewLog(r.Name, repairedReplica{r})
+	return r
 }
 
-// update publishes a new list of replicas. It copies the list once per call, because a topic may have thousands of partitions.
-func (h *hostedTopic) update(added, removed []*replica) {
-	if len(added)+len(removed) == 0 {
-		return
+// Moved implements replica.Host. It is the only list of who hears that a log has moved. The replica wakes its readers by itself.
+func (r *hosted) Moved(m replica.Move) {
+	if m.Any(replica.Committed) {
+		r.Stored.HighWatermarkChanged() // After a restart, consumers get no further than the saved one until the followers are back.
+		r.compaction.Committed()        // A pass may have waited for these records.
 	}
-	n := len(h.all())
-	for _, r := range added {
-		n = max(n, int(r.tp.Partition)+1)
+	if m.Any(replica.Rolled) {
+		r.compaction.Grown() // Only sealed segments are compacted.
 	}
-	ps := make([]*replica, n)
-	copy(ps, h.all())
-	for _, r := range added {
-		ps[r.tp.Partition] = r
+	if m.Any(replica.Truncated) {
+		r.compaction.Truncated() // No pass has seen the records that will take these offsets.
 	}
-	for _, r := range removed {
-		ps[r.tp.Partition] = nil
+	if m.Any(replica.Truncated | replica.Start | replica.Segments) {
+		r.Stored.BoundsChanged() // After a crash, an old checkpoint would bring deleted records back, or vouch for torn ones.
 	}
-	h.parts.Store(&ps)
+	if m.Any(replica.Start | replica.Segments | replica.Maintained) {
+		r.compaction.Check() // Values below a new start may be due for a pass, and groups may have missed tombstones.
+	}
+	r.tier.Moved(m)
 }
 
-// hostTopic returns the entry of a topic, making it when needed.
-func (b *Broker) hostTopic(t *metadata.Topic) *hostedTopic {
-	if v, ok := b.byID.Load(t.ID); ok {
-		return v.(*hostedTopic)
+// RoleChangedLocked implements replica.Host.
+func (r *hosted) RoleChangedLocked(c replica.RoleChange) {
+	r.tier.RoleChangedLocked(c)
+	if c.Elected() && r.Log() != nil {
+		r.reportDoubtfulEnd() // What this log lacks is lost from now on.
 	}
-	h := &hostedTopic{name: t.Name}
-	ps := make([]*replica, len(t.Partitions))
-	h.parts.Store(&ps)
-	b.byID.Store(t.ID, h)
-	b.byName.Store(t.Name, h)
-	return h
-}
-
-// unhostTopic removes the entry of a deleted topic and returns its replicas.
-func (b *Broker) unhostTopic(t *metadata.Topic) []*replica {
-	v, ok := b.byID.LoadAndDelete(t.ID)
-	if !ok {
-		return nil
-	}
-	b.byName.CompareAndDelete(t.Name, v)
-	b.stats.untrack(v.(*hostedTopic))
-	return slices.DeleteFunc(slices.Clone(v.(*hostedTopic).all()), func(r *replica) bool { return r == nil })
-}
-
-// lookup finds the replica that a request names. An offline log is an error, regardless of which broker leads.
-func (b *Broker) lookup(t TopicRef, partition int32) (*replica, error) {
-	var (
-		v  any
-		ok bool
-	)
-	if t.ID.IsZero() {
-		v, ok = b.byName.Load(t.Name)
-	} else {
-		v, ok = b.byID.Load(t.ID)
-	}
-	if ok {
-		if r := v.(*hostedTopic).replica(partition); r != nil {
-			return r, r.stored.Err()
-		}
-	}
-	return nil, b.notHosted(t, partition)
-}
-
-// hosts reports whether requests find the replica that owns a log.
-func (b *Broker) hosts(l *logstore.Log) bool {
-	r, _ := b.lookup(TopicRef{ID: l.TopicID()}, l.Name().Partition)
-	return r != nil && r.stored == l
-}
-
-// topicInImage finds a topic in the applied image, or returns nil.
-func (b *Broker) topicInImage(t TopicRef) *metadata.Topic { return t.findIn(b.Image()) }
-
-func (t TopicRef) findIn(img *metadata.Image) *metadata.Topic {
-	if t.ID.IsZero() {
-		return img.Topic(t.Name)
-	}
-	return img.TopicByID(t.ID)
-}
-
-// errNotOpenYet has the code that Apache Kafka returns until it has created a replica.
-var errNotOpenYet = fmt.Errorf("its log on this broker is still being created: %w", kerr.NotLeaderForPartition)
-
-// notHosted returns the error for a partition without a replica here: it does not exist, is not open yet, or is elsewhere.
-func (b *Broker) notHosted(t TopicRef, partition int32) error {
-	topic := b.topicInImage(t)
-	switch {
-	case topic == nil && !t.ID.IsZero():
-		return fmt.Errorf("topic id %s: %w", t.ID, kerr.UnknownTopicID)
-	case topic == nil || topic.Partition(partition) == nil:
-		return fmt.Errorf("partition %s-%d: %w", t.Name, partition, kerr.UnknownTopicOrPartition)
-	case b.assigned(topic.ID, partition):
-		return fmt.Errorf("%s-%d: %w", topic.Name, partition, errNotOpenYet)
-	default:
-		return fmt.Errorf("%s-%d has no replica on this broker: %w", topic.Name, partition, kerr.NotLeaderForPartition)
+	if c.Source && c.State.LeaderEpoch > 0 {
+		r.consumers.ExpectStrangers(time.Now().UnixMilli()) // Consumers may come here in the middle of a read that another broker has seen begin.
 	}
 }
 
-// assigned reports whether the newest image has a replica of the partition on this broker.
-func (b *Broker) assigned(topic model.UUID, partition int32) bool {
-	t := b.newest.Load().TopicByID(topic)
-	return t != nil && t.Partition(partition) != nil && t.Partition(partition).HasReplica(b.o.NodeID)
+// MayWriteLocked implements replica.Host.
+func (r *hosted) MayWriteLocked(w replica.Writer) error { return r.tier.MayWriteLocked(w) }
+
+// Report implements replica.Host. The controller gets the Location.
+func (r *hosted) Report() { r.b.registration.ReportDirs(r) }
+
+// HasTier implements replica.Host.
+func (r *hosted) HasTier() bool { return r.tier.Partition() != nil }
+
+// CompactedBelow implements replica.Host.
+func (r *hosted) CompactedBelow() int64 {
+	progress, _ := r.compaction.Offsets()
+	return progress.CleanUpTo
 }
 
-// leaderHint returns the current leader if err is NOT_LEADER_OR_FOLLOWER, and model.NoLeader otherwise. A replica is removed
-// before the image is published that removes it, so the published one could send a client back to the former leader.
-func (b *Broker) leaderHint(t TopicRef, partition int32, err error) (id, epoch int32) {
-	if errors.Is(err, kerr.NotLeaderForPartition) {
-		if topic := t.findIn(b.newest.Load()); topic != nil && topic.Partition(partition) != nil {
-			if p := topic.Partition(partition); p.Leader != b.o.NodeID { // a client would follow that hint without a pause
-				return p.Leader, p.LeaderEpoch
-			}
-		}
-	}
-	return model.NoLeader, model.NoEpoch
-}
-
-// topics returns the hosted topics, ordered by name so that a simulated run is repeatable.
-func (b *Broker) topics() (hs []*hostedTopic) {
-	for _, v := range b.byID.Range {
-		hs = append(hs, v.(*hostedTopic))
-	}
-	slices.SortFunc(hs, func(x, y *hostedTopic) int { return strings.Compare(x.name, y.name) })
-	return hs
-}
-
-// replicas iterates over the hosted replicas, ordered by topic and partition.
-func (b *Broker) replicas(yield func(*replica) bool) {
-	for _, h := range b.topics() {
-		for _, r := range h.all() {
-			if r != nil && !yield(r) {
-				return
-			}
-		}
-	}
+// retire ends the replica's role for good and fails the requests that wait on it. The log stays open.
+func (r *hosted) retire() {
+	r.Retire()
+	r.b.o.Clients.Forget(&r.consumers)
 }

@@ -17,7 +17,7 @@ import (
 
 // records counts the records in a replica's segments, including markers.
 func (n *clusterNode) records(topic string) (count int) {
-	for _, s := range n.replica(topic).log().Segments() {
+	for _, s := range n.replica(topic).Log().Segments() {
 		require.NoError(n.c.t, s.Headers(0, func(f segment.Found) bool { count += int(f.Header.Count); return true }))
 	}
 	return count
@@ -82,7 +82,7 @@ func TestIdleLogLosesTombstonesAndMarkersOnceEveryReplicaHasThem(t *testing.T) {
 				time.Sleep(time.Minute)
 				require.Len(t, c.partition("t").ISR, 3)
 				for _, n := range c.nodes {
-					require.Equal(t, partition.Offsets{LastStable: 4, HighWatermark: 4, LogEnd: 4}, n.replica("t").log().Offsets())
+					require.Equal(t, partition.Offsets{LastStable: 4, HighWatermark: 4, LogEnd: 4}, n.replica("t").Log().Offsets())
 					require.Equal(t, map[string]string{"stays": "v", "next": "v"}, n.committed("t"))
 				}
 			})

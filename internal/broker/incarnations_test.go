@@ -97,7 +97,7 @@ func TestWipedDiskNeverLeads(t *testing.T) {
 				c.elect("t")
 				require.EqualValues(t, 2, c.partition("t").Leader, "it has the first record")
 				c.settles("t")
-				require.EqualValues(t, 1, c.nodes[1].replica("t").log().LogEndOffset())
+				require.EqualValues(t, 1, c.nodes[1].replica("t").Log().LogEndOffset())
 			})
 		})
 	}
@@ -162,7 +162,7 @@ func TestNewIncarnationOnARunningBroker(t *testing.T) {
 		c.reassign("t", 1, 2)
 		c.settles("t")
 		require.NotSame(t, old, c.nodes[2].replica("t"))
-		require.Equal(t, c.partition("t").Incarnation(2), c.nodes[2].replica("t").stored.Incarnation())
+		require.Equal(t, c.partition("t").Incarnation(2), c.nodes[2].replica("t").Stored.Incarnation())
 		c.nodes[1].must("t", "b")
 	})
 }
@@ -274,7 +274,7 @@ func TestRestartedLeaderWaitsForItsRegistration(t *testing.T) {
 		c.nodes[1].crash(1, 0)
 		c.nodes[1].start()
 		c.settles("t")
-		require.EqualValues(t, 3, c.nodes[2].replica("t").log().LogEndOffset())
+		require.EqualValues(t, 3, c.nodes[2].replica("t").Log().LogEndOffset())
 	})
 }
 
@@ -297,8 +297,8 @@ func TestFolderMovedByHand(t *testing.T) {
 		n.start()
 		time.Sleep(time.Second)
 		n.must("t", "b")
-		require.EqualValues(t, 2, n.replica("t").log().LogEndOffset())
-		require.Equal(t, n.replica("t").stored.Dir().ID(), c.partition("t").Directory(1), "the controller knows")
+		require.EqualValues(t, 2, n.replica("t").Log().LogEndOffset())
+		require.Equal(t, n.replica("t").Stored.Dir().ID(), c.partition("t").Directory(1), "the controller knows")
 	})
 }
 
@@ -324,7 +324,7 @@ func TestDirectoryWithoutIncarnations(t *testing.T) {
 				n.start()
 				time.Sleep(time.Second)
 				n.must("t", "b")
-				require.EqualValues(t, 2, n.replica("t").log().LogEndOffset())
+				require.EqualValues(t, 2, n.replica("t").Log().LogEndOffset())
 				again, err := vfs.ReadFile(n.fs, file)
 				require.NoError(t, err)
 				require.ElementsMatch(t, lines, strings.Split(string(again), "\n"))

@@ -26,39 +26,29 @@ func (b *Broker) mayReplaceLostLog(img *metadata.Image, t *metadata.Topic, index
 }
 
 // obsolete reports whether a new log must take the place of the replica's.
-func (r *replica) obsolete(img *metadata.Image, t *metadata.Topic) bool {
-	incarnation := t.Partitions[r.tp.Partition].Incarnation(r.b.o.NodeID)
-	return r.stored.Incarnation() < incarnation || incarnation > 0 && r.stored.Lost() && r.b.mayReplaceLostLog(img, t, r.tp.Partition)
+func (r *hosted) obsolete(img *metadata.Image, t *metadata.Topic) bool {
+	incarnation := t.Partitions[r.Name.Partition].Incarnation(r.b.o.NodeID)
+	return r.Stored.Incarnation() < incarnation || incarnation > 0 && r.Stored.Lost() && r.b.mayReplaceLostLog(img, t, r.Name.Partition)
 }
 
 // electableThoughEmpty reports whether an empty log may stand in for a lost one that is still in the ELR. The controller would elect it if
 // the leader failed, and the leader would then truncate everything. So its directory is reported as lost until it has caught up.
-func (r *replica) electableThoughEmpty(img *metadata.Image) bool {
-	if img.Policy().Incarnations || r.log().LogEndOffset() > 0 {
+func (r *hosted) electableThoughEmpty(img *metadata.Image) bool {
+	if img.Policy().Incarnations || r.Log().LogEndOffset() > 0 {
 		return false
 	}
-	p := img.Partition(r.tp)
+	p := img.Partition(r.Name)
 	return p.Leader != model.NoLeader && slices.Contains(p.ELR, r.b.o.NodeID)
-}
-
-// CaughtUp implements replication.Follower.
-func (r *replica) CaughtUp() {
-	r.stored.ResolveEndDoubt()
-	r.role.RLock()
-	defer r.role.RUnlock()
-	if r.role.leader != model.NoLeader && r.role.change(refilling, following) {
-		r.b.registration.ReportDirs(r)
-	}
 }
 
 // leaveKRaft does what waited for kbroker's own controllers.
 func (b *Broker) leaveKRaft(img *metadata.Image) {
 	for r := range b.replicas {
-		if r.stored.Lost() {
+		if r.Stored.Lost() {
 			b.registration.ReportDirs(r)
 		}
 		if r.compaction != nil {
-			r.updateTrust(img, img.Partition(r.tp))
+			r.updateTrust(img, img.Partition(r.Name))
 			r.compaction.Check()
 		}
 	}

@@ -72,7 +72,7 @@ func (c *takeover) awaitISR(topic string, id int32) {
 var forgetful = append([]string{"delete.retention.ms", "1000"}, tiny...)
 
 func (n *clusterNode) holds(topic, text string) bool {
-	for _, s := range n.replica(topic).log().Segments() {
+	for _, s := range n.replica(topic).Log().Segments() {
 		found := false
 		_, err := s.Scan(0, nil, func(b record.Batch, _ int64) error { found = found || bytes.Contains(b, []byte(text)); return nil })
 		if found || err != nil { // a pass has replaced the segment
@@ -124,7 +124,7 @@ func TestReplicaThatMissedATombstoneForgetsTheKey(t *testing.T) {
 				c.createTopic("t", []int32{1, 2}, forgetful...)
 				leader.keyed("t", 0, "deleted", []byte("v"))
 				leader.keyed("t", 0, "kept", []byte("v"))
-				c.await("the copy", func() bool { return away.replica("t").log().LogEndOffset() == 2 })
+				c.await("the copy", func() bool { return away.replica("t").Log().LogEndOffset() == 2 })
 				away.shutDown(true)
 				backup := away.fs.CrashClone(1, 100)
 				away.start()
@@ -166,20 +166,20 @@ func TestUnverifiedMarkSurvivesAMoveAndACrashAndEndsWithAnUncleanElection(t *tes
 		c.awaitISR("t", 2)
 		c.setCut(1, 2, true)
 		c.nodes[1].must("t", "c")
-		n.replica("t").stored.SetUnverifiedFrom(1, true)
-		require.NoError(t, n.replica("t").stored.SyncUnverified())
+		n.replica("t").Stored.SetUnverifiedFrom(1, true)
+		require.NoError(t, n.replica("t").Stored.SyncUnverified())
 		require.NoError(t, n.b.MoveReplica(model.TopicPartition{Topic: "t"}, "more"))
-		c.await("the move", func() bool { return n.replica("t").stored.Dir().Path() == "more" })
+		c.await("the move", func() bool { return n.replica("t").Stored.Dir().Path() == "more" })
 		n.crash(1, 0)
 		n.start()
 		c.nodes[1].shutDown(true)
 		time.Sleep(time.Minute)
-		from, _ := n.replica("t").stored.UnverifiedFrom()
+		from, _ := n.replica("t").Stored.UnverifiedFrom()
 		require.EqualValues(t, 1, from)
 		c.elect("t")
 		c.awaitISR("t", 2)
-		require.EqualValues(t, 2, n.replica("t").log().LogEndOffset(), "no leader has answered, so the records may be the last copy")
-		_, unverified := n.replica("t").stored.UnverifiedFrom()
+		require.EqualValues(t, 2, n.replica("t").Log().LogEndOffset(), "no leader has answered, so the records may be the last copy")
+		_, unverified := n.replica("t").Stored.UnverifiedFrom()
 		require.False(t, unverified)
 		require.Equal(t, 1, c.logs.FilterMessageSnippet("was not verified").Len())
 	})
@@ -237,7 +237,7 @@ func TestLostLogUnderKRaftBeginsAnewUnlessItIsTheLastCopy(t *testing.T) {
 		c.nodes[1].start()
 		for _, topic := range []string{"shared", "eligible"} {
 			c.awaitISR(topic, 2)
-			require.EqualValues(t, 1, n.replica(topic).log().LogEndOffset())
+			require.EqualValues(t, 1, n.replica(topic).Log().LogEndOffset())
 		}
 		require.Empty(t, n.folders("only"))
 	})

@@ -16,8 +16,8 @@ func (b *Broker) TransactionProblems() []model.Problem {
 	longest := b.Config().Transactions.MaxTimeout + lateTransactionBuffer
 	var late []string
 	for r := range b.replicas {
-		if r.state() == "leader" && r.log().HasLateTransaction(now, longest) {
-			late = append(late, r.tp.String())
+		if r.state() == "leader" && r.Log().HasLateTransaction(now, longest) {
+			late = append(late, r.Name.String())
 		}
 	}
 	if len(late) == 0 {

@@ -11,7 +11,7 @@ import (
 
 // LeaderLog is a partition that this broker leads, in one leader epoch. It implements sharefetch.Log.
 type LeaderLog struct {
-	r     *replica
+	r     *hosted
 	epoch int32
 }
 
@@ -21,22 +21,22 @@ func (b *Broker) LeaderLog(topic model.UUID, index int32) (LeaderLog, error) {
 	if err != nil {
 		return LeaderLog{}, err
 	}
-	_, epoch := r.currentLeader()
-	return LeaderLog{r, epoch}, r.checkLeaderEpoch(epoch, true)
+	_, epoch := r.CurrentLeader()
+	return LeaderLog{r, epoch}, r.CheckLeaderEpoch(epoch, true)
 }
 
 // LeaderEpoch returns the epoch for which the LeaderLog is valid.
 func (l LeaderLog) LeaderEpoch() int32 { return l.epoch }
 
 // EpochAt returns the leader epoch of the batch at an offset, or -1 if that is not on record.
-func (l LeaderLog) EpochAt(offset int64) int32 { return l.r.log().EpochAt(offset) }
+func (l LeaderLog) EpochAt(offset int64) int32 { return l.r.Log().EpochAt(offset) }
 
 // Offsets fails once the epoch is over or the log is lost.
 func (l LeaderLog) Offsets() (partition.Offsets, error) {
-	if err := cmp.Or(l.r.stored.Err(), l.r.checkLeaderEpoch(l.epoch, true)); err != nil {
+	if err := cmp.Or(l.r.Stored.Err(), l.r.CheckLeaderEpoch(l.epoch, true)); err != nil {
 		return partition.Offsets{}, err
 	}
-	return l.r.log().Offsets(), nil
+	return l.r.Log().Offsets(), nil
 }
 
 // Read reads the log, or its tier without waiting, and leaves out erased records. The caller must release the result.
@@ -61,7 +61,7 @@ func (l LeaderLog) OffsetAt(unixMs int64, committed bool) (int64, error) {
 		return l.r.b.ListOffsets(l.r.b.ctx, ListOffsetsRequest{
 			ReplicaID: model.NoLeader, ReadCommitted: committed, Timeout: startSearchTimeout,
 			Partitions: []ListOffsetsPartition{
-				{Topic: l.r.tp.Topic, Partition: l.r.tp.Partition, Timestamp: timestamp, CurrentLeaderEpoch: l.epoch},
+				{Topic: l.r.Name.Topic, Partition: l.r.Name.Partition, Timestamp: timestamp, CurrentLeaderEpoch: l.epoch},
 			},
 		})[0]
 	}
@@ -77,17 +77,4 @@ func (l LeaderLog) OffsetAt(unixMs int64, committed bool) (int64, error) {
 
 // Observe calls changed whenever the high watermark or the role changes, until stop is called. changed runs under a
 // lock of the replica, on the goroutine of a writer.
-func (l LeaderLog) Observe(changed func()) (stop func()) { return l.r.observe(changed) }
-
-// observe is LeaderLog.Observe, for any role. An arrival from tiered storage counts as a change.
-func (r *replica) observe(changed func()) (stop func()) {
-	w, waits := &wait[func()]{v: changed}, &r.waits
-	waits.Lock()
-	defer waits.Unlock()
-	waits.observers.push(w)
-	return func() {
-		waits.Lock()
-		defer waits.Unlock()
-		waits.observers.remove(w)
-	}
-}
+func (l LeaderLog) Observe(changed func()) (stop func()) { return l.r.Observe(changed) }

@@ -20,9 +20,7 @@ func TestOnlyALeaderThatIsAloneNeedsNoLease(t *testing.T) {
 		time.Sleep(time.Second)
 		waits := leaseWaits{b: &Broker{o: Options{NodeID: 1, Lease: lease}}}
 		mustWait := func(isr ...int32) bool {
-			r := &replica{}
-			r.role.state.Store(&metadata.Partition{Leader: isr[0], ISR: isr})
-			return waits.mustWait(r)
+			return waits.mustWait(&metadata.Partition{Leader: isr[0], ISR: isr})
 		}
 		require.False(t, mustWait(1))
 		require.True(t, mustWait(1, 2))

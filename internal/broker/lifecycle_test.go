@@ -65,7 +65,7 @@ func TestUnregisteredWhileItServes(t *testing.T) {
 		c.nodes[2].start() // without the record
 		time.Sleep(time.Minute)
 		require.Equal(t, int32(1), c.partition("t").Leader)
-		require.Equal(t, int64(1), c.nodes[1].replica("t").log().LogEndOffset())
-		require.Equal(t, int64(1), c.nodes[2].replica("t").log().LogEndOffset())
+		require.Equal(t, int64(1), c.nodes[1].replica("t").Log().LogEndOffset())
+		require.Equal(t, int64(1), c.nodes[2].replica("t").Log().LogEndOffset())
 	})
 }

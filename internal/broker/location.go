@@ -5,50 +5,42 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/registration"
+	"github.com/kbroker/kbroker/internal/broker/replica"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
 // Location implements registration.Replica.
-func (r *replica) Location() registration.Location {
-	d := r.stored.Dir()
+func (r *hosted) Location() registration.Location {
+	d := r.Stored.Dir()
 	at := registration.Location{Dir: d.ID()}
-	img, p := r.newestState()
+	img, p := r.NewestState()
 	// An outdated log is given up only while another replica leads. Until then it may be the best one that is left.
-	replace := r.role.is(outdated) && p.Leader != model.NoLeader && p.Leader != r.b.o.NodeID
-	if d.ID().IsZero() || replace || r.role.is(refilling, resigning) || d.Err() == nil && (r.log() == nil || r.log().Err() != nil) {
+	replace := r.Is(replica.Outdated) && p.Leader != model.NoLeader && p.Leader != r.b.o.NodeID
+	if d.ID().IsZero() || replace || r.Is(replica.Refilling, replica.Resigning) || d.Err() == nil && (r.Log() == nil || r.Log().Err() != nil) {
 		at.Dir = model.LostDirectory
 	}
-	if replace || r.stored.Lost() && img.Policy().Incarnations {
-		at.LostIncarnation = r.stored.Incarnation()
+	if replace || r.Stored.Lost() && img.Policy().Incarnations {
+		at.LostIncarnation = r.Stored.Incarnation()
 	}
-	if img.TracksIntegrity() && r.compaction != nil && !r.role.is(retired) {
+	if img.TracksIntegrity() && r.compaction != nil && !r.Is(replica.Retired) {
 		at.Report = r.logReport(p)
 	}
 	return at
 }
 
-// newestState returns the newest image and the partition in it. It takes no lock, so a hanging disk cannot hold it up.
-func (r *replica) newestState() (*metadata.Image, *metadata.Partition) {
-	img := r.b.newest.Load()
-	if t := img.TopicByID(r.stored.TopicID()); t != nil && t.Partition(r.tp.Partition) != nil {
-		return img, t.Partition(r.tp.Partition)
-	}
-	return img, unassigned
-}
-
 // logReport returns what the controller must know about an open log.
-func (r *replica) logReport(p *metadata.Partition) metadata.LogReport {
-	if r.role.is(yielding) {
-		return metadata.LogReport{LeaderEpoch: r.disputes.yieldedIn(), Incomplete: true}
+func (r *hosted) logReport(p *metadata.Partition) metadata.LogReport {
+	if r.Is(replica.Yielding) {
+		return metadata.LogReport{LeaderEpoch: r.YieldedIn(), Incomplete: true}
 	}
 	self := r.b.o.NodeID
 	// A clean shutdown keeps a replica electable, but its files may have changed since.
 	awaitsElection := slices.Contains(p.ELR, self) || p.Leader == model.NoLeader && slices.Contains(p.ISR, self)
-	if awaitsElection && r.log().LogEndOffset() < p.CommittedBelow() {
+	if awaitsElection && r.Log().LogEndOffset() < p.CommittedBelow() {
 		return metadata.LogReport{LeaderEpoch: p.LeaderEpoch, Incomplete: true}
 	}
-	report := r.compaction.PendingRecord(metadata.Replica{Broker: self, Incarnation: r.stored.Incarnation()})
-	r.download.addToReport(&report, p)
+	report := r.compaction.PendingRecord(metadata.Replica{Broker: self, Incarnation: r.Stored.Incarnation()})
+	r.tier.AddToReport(&report, p)
 	report.TierFloor = r.compaction.PendingFloor() // it comes last, because a download raises it
 	return report
 }
@@ -61,7 +53,7 @@ func (b *Broker) reportLog(id model.PartitionID) {
 }
 
 // dirUnknown reports whether the controller must be told the replica's location.
-func (r *replica) dirUnknown(img *metadata.Image, p *metadata.Partition) bool {
+func (r *hosted) dirUnknown(img *metadata.Image, p *metadata.Partition) bool {
 	self := r.b.o.NodeID
 	known, at := p.Directory(self), r.Location()
 	if at.LostIncarnation > 0 {

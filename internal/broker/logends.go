@@ -3,6 +3,7 @@ package broker
 import (
 	"slices"
 
+	"github.com/kbroker/kbroker/internal/broker/replica"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/protocol/private"
@@ -31,19 +32,20 @@ func (b *Broker) logEnd(q private.LogEndQuery) (end private.LogEnd, ok bool) {
 	if err != nil {
 		return end, false
 	}
-	r.role.RLock()
-	defer r.role.RUnlock()
-	state := r.partitionState()
-	if r.role.is(retired) || r.log() == nil || state == unassigned || state.PartitionEpoch < q.PartitionEpoch {
-		return end, false
-	}
-	o := r.log().Offsets()
-	_, inDoubt := r.stored.EndInDoubt()
-	return private.LogEnd{
-		Topic: q.Topic, Partition: q.Partition, LeaderEpoch: state.LeaderEpoch, PartitionEpoch: state.PartitionEpoch,
-		Incarnation: r.stored.Incarnation(), Offset: o.LogEnd, HighWatermark: o.HighWatermark, Epochs: lastEpochs(r.log(), o),
-		InDoubt: inDoubt, Unfinished: r.log().GapsBelow() > o.LogEnd && b.Image().TracksIntegrity(),
-	}, true
+	r.Hold(func(role replica.Role) {
+		state := r.State()
+		if role.Kind == replica.Retired || r.Log() == nil || state == replica.Unassigned || state.PartitionEpoch < q.PartitionEpoch {
+			return
+		}
+		o := r.Log().Offsets()
+		_, inDoubt := r.Stored.EndInDoubt()
+		end, ok = private.LogEnd{
+			Topic: q.Topic, Partition: q.Partition, LeaderEpoch: state.LeaderEpoch, PartitionEpoch: state.PartitionEpoch,
+			Incarnation: r.Stored.Incarnation(), Offset: o.LogEnd, HighWatermark: o.HighWatermark, Epochs: lastEpochs(r.Log(), o),
+			InDoubt: inDoubt, Unfinished: r.Log().GapsBelow() > o.LogEnd && b.Image().TracksIntegrity(),
+		}, true
+	})
+	return end, ok
 }
 
 // lastEpochs returns the leader epochs of a log's last records, the newest first. An epoch without records is left out.

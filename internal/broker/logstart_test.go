@@ -47,7 +47,7 @@ func (c *cluster) requireBounds(start, end int64) {
 	c.t.Helper()
 	time.Sleep(10 * time.Second)
 	c.settles("t")
-	o := c.nodes[1].replica("t").log().Offsets()
+	o := c.nodes[1].replica("t").Log().Offsets()
 	require.Equal(c.t, []int64{start, end}, []int64{o.LogStart, o.HighWatermark})
 }
 
@@ -65,7 +65,7 @@ func (c *cluster) setAside() (ids []int32) {
 	return ids
 }
 
-// broker.B7
+// replica.R5
 func TestLostFirstSegmentsAreFetchedAgain(t *testing.T) {
 	for _, lost := range []int{24, 28} {
 		for name, order := range map[string]struct{ stop, start []int32 }{
@@ -77,7 +77,7 @@ func TestLostFirstSegmentsAreFetchedAgain(t *testing.T) {
 					c := newCluster(t, 3)
 					c.createSegmented()
 					c.write(28)
-					_, err := c.nodes[1].replica("t").log().Roll()
+					_, err := c.nodes[1].replica("t").Log().Roll()
 					require.NoError(t, err)
 					c.stopInTurn(order.stop...)
 					c.nodes[1].deleteByHand(0, lost)
@@ -99,7 +99,7 @@ func TestRetentionOfAnEarlierReleaseIsNotPassedOn(t *testing.T) {
 		c.createSegmented()
 		c.write(28)
 		c.stopInTurn(3, 2)
-		_, err := c.nodes[1].replica("t").log().By(removal.Retention(true)).Retain(time.Now().Add(8 * 24 * time.Hour))
+		_, err := c.nodes[1].replica("t").Log().By(removal.Retention(true)).Retain(time.Now().Add(8 * 24 * time.Hour))
 		require.NoError(t, err)
 		c.stopInTurn(1)
 		require.NoError(t, c.nodes[1].fs.Remove("data/"+string(logdir.LogStarts)))
@@ -264,7 +264,7 @@ func TestAPowerFailureDuringADeletionIsNoDamage(t *testing.T) {
 					n.faults = faultfs.New(n.fs, 1)
 					c.startInTurn(1)
 					if count := n.losesPower(at, func() { trim(c) }); at < 0 {
-						require.Positive(t, n.replica("t").log().LogStartOffset())
+						require.Positive(t, n.replica("t").Log().LogStartOffset())
 						operations = count
 						return
 					}

@@ -22,14 +22,14 @@ const (
 )
 
 // logWork holds the logs that wait to be deleted, created or reopened. One loop does that without Broker.applying, so that no election
-// waits for it (broker.B9). That lock guards the fields that are not safe for concurrent use.
+// waits for it (broker.B4). That lock guards the fields that are not safe for concurrent use.
 type logWork struct {
 	// unwanted goes first, because new logs may need the folder names.
 	unwanted unwantedLogs
 	// pending has the replicas that are assigned but not hosted yet. queue has those that the loop has not begun, in order.
 	pending map[model.PartitionID]*opening
 	queue   []*opening
-	offline []*replica
+	offline []*hosted
 	// running is set while the loop uses the store.
 	running bool
 
@@ -132,7 +132,7 @@ func (b *Broker) deleteAndCreate(ctx context.Context) {
 		}
 	})
 	var wanted []*opening
-	var late []*replica
+	var late []*hosted
 	for _, o := range batch {
 		if w.canceled(o) {
 			o.r.retire()

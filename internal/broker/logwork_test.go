@@ -49,8 +49,8 @@ func (n *clusterNode) stallCreation() (release func()) {
 func (n *clusterNode) stallReopening(topic string) (release func()) {
 	release = n.stall(faultfs.Mutating, "more/"+topic+"-0")
 	r := n.replica(topic)
-	r.log().Fail(syscall.EMFILE)
-	r.stored.HandleError(r.log().Err())
+	r.Log().Fail(syscall.EMFILE)
+	r.Stored.HandleError(r.Log().Err())
 	time.Sleep(2 * minReopenPause)
 	return release
 }
@@ -62,7 +62,7 @@ func TestElectionsDoNotWaitForLogsOnAnotherDisk(t *testing.T) {
 				c, _, second := twoDisks(t)
 				n := c.nodes[1]
 				c.createTopic("healthy", []int32{2, 1})
-				require.Equal(t, "data", n.replica("healthy").stored.Dir().Path())
+				require.Equal(t, "data", n.replica("healthy").Stored.Dir().Path())
 				var release func()
 				switch work {
 				case "creation":
@@ -122,7 +122,7 @@ func TestAReplicaThatIsNotOpenYet(t *testing.T) {
 
 		release()
 		n.must("new", "a")
-		require.EqualValues(t, 12345, n.replica("new").log().Config().RetentionBytes)
+		require.EqualValues(t, 12345, n.replica("new").Log().Config().RetentionBytes)
 		require.Len(t, told.epochs, 1)
 		require.Equal(t, c.partition("new").LeaderEpoch, <-told.epochs)
 		require.Equal(t, n.b.o.Dirs[1].ID(), c.partition("new").Directory(1))
@@ -167,7 +167,7 @@ func TestTopicsChangeWhileACreationStalls(t *testing.T) {
 					require.True(t, len(n.folders(topic)) == 1 || then == "crash", n.folders(topic))
 				}
 				c.settles("back")
-				require.Equal(t, c.partition("back").Incarnation(1), n.replica("back").stored.Incarnation())
+				require.Equal(t, c.partition("back").Incarnation(1), n.replica("back").Stored.Incarnation())
 				require.Empty(t, slices.Concat(n.folders("brief"), n.folders("moved")))
 				require.Empty(t, c.lossKinds())
 			})

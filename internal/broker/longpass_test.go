@@ -34,12 +34,12 @@ func TestAPassEndsWhenASettingThatItReliesOnChanges(t *testing.T) {
 	for key, value := range map[string]string{"cleanup.policy": "delete", "min.compaction.lag.ms": "3600000"} {
 		run(t, func(t *testing.T) {
 			c, n := slowCleaner(t)
-			size := n.replica("t").log().Size()
+			size := n.replica("t").Log().Size()
 			c.configure("t", "cleanup.policy", "compact")
 			time.Sleep(3 * time.Second)
 			c.configure("t", key, value)
 			time.Sleep(time.Minute)
-			require.Equal(t, size, n.replica("t").log().Size(), key)
+			require.Equal(t, size, n.replica("t").Log().Size(), key)
 		})
 	}
 }
@@ -62,14 +62,14 @@ func TestAPassDoesNotSetADeleteHorizonByAnOutdatedRetention(t *testing.T) {
 func TestAPassFinishesWhileRetentionRemovesSegments(t *testing.T) {
 	run(t, func(t *testing.T) {
 		c, n := slowCleaner(t)
-		c.configure("t", "retention.bytes", fmt.Sprint(n.replica("t").log().Size()))
+		c.configure("t", "retention.bytes", fmt.Sprint(n.replica("t").Log().Size()))
 		c.configure("t", "cleanup.policy", "compact,delete")
 		for range 13 {
 			n.overwrite("t", 1)
 			time.Sleep(2 * time.Second)
 			require.Empty(t, n.b.DescribeCompaction(nil)[0].Error)
 		}
-		require.Positive(t, n.replica("t").log().LogStartOffset())
+		require.Positive(t, n.replica("t").Log().LogStartOffset())
 		require.GreaterOrEqual(t, n.cleanUpTo("t"), int64(39))
 	})
 }

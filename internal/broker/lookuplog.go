@@ -11,6 +11,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/lookup"
+	"github.com/kbroker/kbroker/internal/broker/replica"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/storage/keysummary"
 	"github.com/kbroker/kbroker/internal/tier/bucket"
@@ -28,23 +29,23 @@ func (b *Broker) LookupLog(id model.PartitionID, leaderEpoch int32) (lookup.Log,
 	if err != nil {
 		return nil, err
 	}
-	if !l.r.highWatermarkReachedEpoch() {
+	if !l.r.HighWatermarkReachedEpoch() {
 		return nil, fmt.Errorf("the new leader is waiting for its followers: %w", kerr.OffsetNotAvailable)
 	}
-	return lookupLog{l}, checkEpoch(leaderEpoch, l.epoch)
+	return lookupLog{l}, replica.CheckEpoch(leaderEpoch, l.epoch)
 }
 
 // Read does not let the gap before a transaction that runs into damage pass for the end of the log.
 func (l lookupLog) Read(req partition.ReadRequest) (partition.ReadResult, error) {
 	res, err := l.LeaderLog.Read(req)
 	if err == nil && res.Len() == 0 {
-		err = l.damageAbove(req.Offset, l.r.log().Damage())
+		err = l.damageAbove(req.Offset, l.r.Log().Damage())
 	}
 	return res, err
 }
 
 func (l lookupLog) Verify(offset int64) error {
-	found, err := l.r.log().Check(offset, offset+1)
+	found, err := l.r.Log().Check(offset, offset+1)
 	if err != nil {
 		return l.r.diskReadError(err)
 	}
@@ -61,15 +62,15 @@ func (l lookupLog) damageAbove(offset int64, list []partition.Damage) error {
 }
 
 func (l lookupLog) Doubt() error {
-	if t := l.r.tier.Load(); t != nil {
+	if t := l.r.tier.Partition(); t != nil {
 		return t.MayBeAhead()
 	}
 	return nil
 }
 
 func (l lookupLog) Sealed() int64 {
-	segments := l.r.log().Segments()
-	mark, _ := l.r.log().TierMark()
+	segments := l.r.Log().Segments()
+	mark, _ := l.r.Log().TierMark()
 	return max(segments[len(segments)-1].Base(), mark.End)
 }
 
@@ -96,10 +97,10 @@ func (l lookupLog) ExtentAt(offset int64) (lookup.Extent, error) {
 }
 
 func (l lookupLog) storedExtentAt(offset int64) (lookup.Extent, error) {
-	log := l.r.log()
+	log := l.r.Log()
 	generation, end, segments := log.Generation(), log.LogEndOffset(), log.Segments()
 	next := sort.Search(len(segments), func(i int) bool { return segments[i].Base() > offset })
-	if next == 0 || offset < l.r.diskFrom() {
+	if next == 0 || offset < l.r.tier.DiskFrom() {
 		return l.objectAt(offset)
 	}
 	if next < len(segments) {
@@ -108,7 +109,7 @@ func (l lookupLog) storedExtentAt(offset int64) (lookup.Extent, error) {
 	s := segments[next-1]
 	id := segmentID{weak.Make(s), generation, len(s.Holes())}
 	x := lookup.Extent{ID: id, From: s.Base(), To: end, Bytes: s.Size(), Records: end - s.Base()}
-	x.Plain = id.holes == 0 && x.From >= log.GapsBelow() && !mayHaveMarkers(l.r.b.Image(), l.r.tp.Topic)
+	x.Plain = id.holes == 0 && x.From >= log.GapsBelow() && !mayHaveMarkers(l.r.b.Image(), l.r.Name.Topic)
 	if id.holes == 0 && next < len(segments) { // a hole may stand for a lost segment, of which the summary says nothing
 		x.WithSummary = func(_ context.Context, use func(*keysummary.Summary) error) error {
 			f, err := keysummary.OpenSegment(s)
@@ -125,14 +126,14 @@ func (l lookupLog) objectAt(offset int64) (lookup.Extent, error) {
 	gone := func() (lookup.Extent, error) {
 		return lookup.Extent{}, fmt.Errorf("offset %d has just been deleted: %w", offset, kerr.OffsetOutOfRange)
 	}
-	src, tiered := l.r.coldSource()
+	src, isTiered := l.r.tier.Source()
 	switch {
-	case offset < l.r.log().LogStartOffset():
+	case offset < l.r.Log().LogStartOffset():
 		return gone()
-	case !tiered:
-		return lookup.Extent{}, l.r.tierMissing()
+	case !isTiered:
+		return lookup.Extent{}, l.r.tier.Missing()
 	}
-	m, err := l.r.b.cold.Manifest(src, offset+1)
+	m, err := l.r.b.tiered.Reader.Manifest(src, offset+1)
 	if err != nil {
 		return lookup.Extent{}, err
 	}

@@ -48,18 +48,18 @@ func (b *Broker) reportDamagedJournal(tp model.TopicPartition, from int64) {
 
 // reportDoubtfulEnd is for a new leader. If it has not caught up with another since its journal was damaged, no replica has more, and
 // all of them may have lost the same records. The report includes the open transactions, whose markers may be among those.
-func (r *replica) reportDoubtfulEnd() {
-	from, inDoubt := r.stored.EndInDoubt()
+func (r *hosted) reportDoubtfulEnd() {
+	from, inDoubt := r.Stored.EndInDoubt()
 	if !inDoubt || r.b.o.DataLost == nil {
 		return
 	}
-	for _, p := range r.log().DescribeProducers() {
+	for _, p := range r.Log().DescribeProducers() {
 		if p.TxnFirstOffset >= 0 {
 			from = min(from, p.TxnFirstOffset)
 		}
 	}
-	r.b.reportDamagedJournal(r.tp, from)
-	r.stored.ResolveEndDoubt()
+	r.b.reportDamagedJournal(r.Name, from)
+	r.Stored.ResolveEndDoubt()
 }
 
 func (b *Broker) reportGivenUp(tp model.TopicPartition, from, to int64) {

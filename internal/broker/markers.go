@@ -14,6 +14,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/syncmarker"
+	"github.com/kbroker/kbroker/internal/broker/replica"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol"
 )
@@ -77,7 +78,7 @@ func (b *Broker) WriteMarkers(ctx context.Context, reqs []MarkerRequest) [][]err
 		total += len(errs[i])
 	}
 	outcomes, progress := make(chan outcome, total), loop.NewHint() // late outcomes must not block
-	var waits []expirer
+	var waits []func()
 	for i := range reqs {
 		waits = append(waits, b.writeMarkersInOrder(&reqs[i], func(k int, err error) {
 			outcomes <- outcome{i, k, err}
@@ -99,7 +100,7 @@ func (b *Broker) WriteMarkers(ctx context.Context, reqs []MarkerRequest) [][]err
 }
 
 // writeMarkersInOrder appends the markers of req, unless a later request has overtaken it. It calls done once per partition index.
-func (b *Broker) writeMarkersInOrder(req *MarkerRequest, done func(int, error)) (waits []expirer) {
+func (b *Broker) writeMarkersInOrder(req *MarkerRequest, done func(int, error)) (waits []func()) {
 	if s := req.Sequence; s.Number > 0 && b.newest.Load().Broker(s.Broker) != nil {
 		stored, _ := b.markerOrder.senders.LoadOrStore(s.Broker, &markerSource{latest: s})
 		source := stored.(*markerSource)
@@ -122,7 +123,7 @@ func (b *Broker) writeMarkersInOrder(req *MarkerRequest, done func(int, error)) 
 }
 
 // writeMarker appends one marker and calls done when it is committed or has failed. The result, if not nil, gives up the wait.
-func (b *Broker) writeMarker(tp model.TopicPartition, req *MarkerRequest, done func(error)) expirer {
+func (b *Broker) writeMarker(tp model.TopicPartition, req *MarkerRequest, done func(error)) func() {
 	if syncmarker.Is(req.Marker) && b.newest.Load().Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelSyncedTransactions {
 		done(nil) // Its coordinator began the commit before the level rose, and would retry for ever. The records are synced without it.
 		return nil
@@ -136,8 +137,8 @@ func (b *Broker) writeMarker(tp model.TopicPartition, req *MarkerRequest, done f
 		c.WriteMarker(tp.Partition, req.Marker, func(err error) { done(leadershipError(err)) })
 		return nil
 	}
-	ap, err := r.appendMarker(req.Marker)
-	if errors.As(err, new(*mirroredError)) {
+	ap, err := r.AppendMarker(req.Marker)
+	if errors.As(err, new(*replica.MirroredError)) {
 		done(b.markerOutcomeInMirror(tp))
 		return nil
 	}
@@ -145,11 +146,11 @@ func (b *Broker) writeMarker(tp model.TopicPartition, req *MarkerRequest, done f
 		done(err)
 		return nil
 	}
-	return r.onCommitted(ap.epoch, ap.end(), done)
+	return r.OnCommitted(ap.Epoch, ap.End(), done)
 }
 
 // markerTarget validates a marker and returns the replica that it goes to.
-func (b *Broker) markerTarget(tp model.TopicPartition, req *MarkerRequest) (*replica, error) {
+func (b *Broker) markerTarget(tp model.TopicPartition, req *MarkerRequest) (*hosted, error) {
 	r, err := b.lookup(TopicRef{Name: tp.Topic}, tp.Partition)
 	if err != nil {
 		return nil, err
@@ -159,7 +160,7 @@ func (b *Broker) markerTarget(tp model.TopicPartition, req *MarkerRequest) (*rep
 		return nil, fmt.Errorf("no producer has id %d and epoch %d: %w", m.ProducerID, m.ProducerEpoch, kerr.UnknownServerError)
 	}
 	if epoch, stamped := req.LeaderEpochs[tp]; stamped {
-		return r, r.checkLeaderEpoch(epoch, true)
+		return r, r.CheckLeaderEpoch(epoch, true)
 	}
 	return r, nil
 }

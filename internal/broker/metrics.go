@@ -87,7 +87,7 @@ func (s scrape) total(d *prometheus.Desc, v int64, labels ...string) {
 // Describe implements prometheus.Collector.
 func (b *Broker) Describe(ch chan<- *prometheus.Desc) {
 	b.compactor.Status().Describe(ch)
-	b.tiers.Describe(ch)
+	b.tiered.Tiers.Describe(ch)
 	reader.Describe(ch)
 	b.stats.syncTimes.Describe(ch)
 	for _, d := range descs {
@@ -121,9 +121,9 @@ func (b *Broker) Collect(ch chan<- prometheus.Metric) {
 	b.collectDamage(s)
 	b.collectBacklogs(s)
 	b.compactor.Status().Collect(ch)
-	b.tiers.Collect(ch)
-	if b.cold != nil {
-		b.cold.Collect(ch)
+	b.tiered.Tiers.Collect(ch)
+	if b.tiered.Reader != nil {
+		b.tiered.Reader.Collect(ch)
 	}
 }
 
@@ -133,16 +133,16 @@ func (b *Broker) collectReplicas(s scrape) {
 	for r := range b.replicas {
 		state := r.state()
 		states[state]++
-		if r.log() != nil {
-			sizes[r.tp.Topic] += r.log().Size()
+		if r.Log() != nil {
+			sizes[r.Name.Topic] += r.Log().Size()
 		}
 		if state != "leader" {
 			continue
 		}
-		if r.log().HasLateTransaction(now, longest) {
+		if r.Log().HasLateTransaction(now, longest) {
 			late++
 		}
-		if bound, ok := r.commitBlocker(); ok {
+		if bound, ok := r.CommitBlocker(); ok {
 			waiting[isr.WatermarkBound{Why: bound.Why, Replica: bound.Replica}]++
 		}
 	}
@@ -181,7 +181,7 @@ func (b *Broker) collectISRs(s scrape) {
 				continue
 			}
 			minISR := "above"
-			switch required := min(int(r.log().Config().MinInsyncReplicas), len(p.Replicas)); {
+			switch required := min(int(r.Log().Config().MinInsyncReplicas), len(p.Replicas)); {
 			case len(p.ISR) < required:
 				underMin++
 				minISR = "below"
@@ -212,7 +212,7 @@ func (b *Broker) collectEndOffsets(s scrape, limit int) {
 				continue
 			}
 			if r, err := b.lookup(TopicRef{ID: t.ID}, int32(i)); err == nil {
-				offsets, partition := r.log().Offsets(), strconv.Itoa(i)
+				offsets, partition := r.Log().Offsets(), strconv.Itoa(i)
 				s.gauge(descLogStart, offsets.LogStart, t.Name, partition)
 				s.gauge(descLogEnd, offsets.LogEnd, t.Name, partition)
 				limit--
@@ -257,13 +257,11 @@ func (b *Broker) collectDisks(s scrape) {
 }
 
 // state returns the replica's label in kbroker_partitions.
-func (r *replica) state() string {
-	if r.log() == nil || r.log().Err() != nil {
+func (r *hosted) state() string {
+	if r.Log() == nil || r.Log().Err() != nil {
 		return "offline"
 	}
-	r.role.RLock()
-	defer r.role.RUnlock()
-	if r.role.leads() {
+	if r.Role().Kind.Leads() {
 		return "leader"
 	}
 	return "follower"

@@ -25,7 +25,7 @@ func TestLeaderThatHasNotHeardOfAHigherMinimum(t *testing.T) {
 		c.nodes[1].crash(1, 100)
 		time.Sleep(time.Minute)
 		if c.partition("t").Leader == 2 && written.err == nil {
-			require.Equal(t, int64(2), c.nodes[2].replica("t").log().LogEndOffset(), "an acknowledged record is lost")
+			require.Equal(t, int64(2), c.nodes[2].replica("t").Log().LogEndOffset(), "an acknowledged record is lost")
 		}
 		require.Error(t, written.err)
 	})
@@ -67,10 +67,7 @@ func TestLowerMinimumTogetherWithAnotherLeader(t *testing.T) {
 				outcome := c.nodes[1].produce("t", "b", -1, 5*time.Minute)
 				time.Sleep(20 * time.Second)
 				require.Equal(t, []int32{2}, c.partition("t").ELR)
-				leader := c.nodes[1].replica("t")
-				leader.insync.Lock()
-				require.Equal(t, []int32{1}, leader.insync.leader.ISR())
-				leader.insync.Unlock()
+				require.True(t, c.nodes[1].replica("t").OutsideISR(2))
 				require.Empty(t, outcome, "2 may lead without this record")
 
 				c.nodes[1].alive.behind.Store(true)

@@ -2,25 +2,17 @@ package broker
 
 import (
 	"context"
-	"errors"
-	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/erased"
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/base/removal"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/internal/broker/readfilter"
-	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/tier"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/protocol/record"
 )
-
-// Each leader epoch belongs either to a mirror or to producers, and every append checks that under the role lock. Say that a promotion
-// has raised the epoch from 4 to 5. A late append of the mirror then names epoch 4 and is refused, although the leader is the same.
 
 // MirrorLog is a partition that this broker leads in one epoch of a mirror. To the log, the mirror is a producer that chooses its offsets.
 type MirrorLog struct{ LeaderLog }
@@ -30,13 +22,6 @@ func (b *Broker) MirrorLog(topic model.UUID, index int32) (MirrorLog, error) {
 	l, err := b.LeaderLog(topic, index)
 	return MirrorLog{l}, err
 }
-
-// mirroredError refuses a client's change of a mirrored partition.
-type mirroredError struct{ mirror, topic, rule string }
-
-func (e *mirroredError) Error() string { return metadata.MirrorRefusal(e.mirror, e.topic, e.rule) }
-
-func (*mirroredError) Unwrap() error { return kerr.PolicyViolation }
 
 // markerOutcomeInMirror answers a marker that a mirrored partition has refused. Normally the transaction has no records there, and an
 // error would make its coordinator retry for ever. But it may have written just before a promotion was to be undone. The topic then
@@ -56,46 +41,13 @@ func withoutRetention(cfg *config.Topic) *config.Topic {
 }
 
 // Compacted reports whether cleanup.policy includes compact.
-func (l MirrorLog) Compacted() bool { return l.r.log().Config().CleanupCompact }
+func (l MirrorLog) Compacted() bool { return l.r.Log().Config().CleanupCompact }
 
 // Erased returns the records that were erased in this cluster.
 func (l MirrorLog) Erased() *erased.List { return consumerView{l.r}.list() }
 
 // Writable returns why Append would be refused now.
-func (l MirrorLog) Writable() error {
-	l.r.role.RLock()
-	defer l.r.role.RUnlock()
-	return l.admitLocked(0)
-}
-
-func (l MirrorLog) checkRoleLocked() error {
-	r := l.r
-	if !r.role.is(leading, resigning) || r.role.epoch != l.epoch || r.role.mirror == "" {
-		return r.notLeaderLocked()
-	}
-	t := r.tier.Load()
-	if t == nil {
-		return nil
-	}
-	if err := t.MayBeAhead(); errors.Is(err, tier.ErrConflict) { // The mirror then stops the topic.
-		return err
-	}
-	// A producer's write would go on without the bucket, and skip leader epochs. A mirror can wait, since the source keeps the records.
-	if t.AwaitsComparison() {
-		return fmt.Errorf("%s has not been compared with tiered storage yet", r.tp)
-	}
-	return t.Fenced()
-}
-
-func (l MirrorLog) admitLocked(bytes int) error {
-	if err := l.checkRoleLocked(); err != nil {
-		return err
-	}
-	if err := l.r.enoughInSyncLocked(); err != nil {
-		return err
-	}
-	return l.r.stored.Admit(logdir.Produce, bytes)
-}
+func (l MirrorLog) Writable() error { return l.r.MayAppendMirrored(l.epoch) }
 
 // Append stamps batches with the leader epoch, and appends them at their own offsets. They may have gaps below gapsBelow.
 func (l MirrorLog) Append(batches []byte, gapsBelow int64) error {
@@ -107,18 +59,7 @@ func (l MirrorLog) Append(batches []byte, gapsBelow int64) error {
 		b.SetLeaderEpoch(l.epoch)
 		records += int64(b.Count())
 	}
-	r.role.RLock()
-	if err := l.admitLocked(len(batches)); err != nil {
-		r.role.RUnlock()
-		return err
-	}
-	r.log().LimitGaps(gapsBelow)
-	res, err := r.log().AppendAsFollower(batches, l.epoch)
-	r.role.RUnlock()
-	out, err := r.finishAppend(appended{AppendResult: res, epoch: l.epoch}, err, nil)
-	if out.syncDue {
-		r.RequestSync()
-	}
+	err := r.AppendMirrored(l.epoch, batches, gapsBelow)
 	if err == nil {
 		r.wrote(len(batches))
 		r.b.stats.bytesIn.Add(int64(len(batches)))
@@ -130,7 +71,7 @@ func (l MirrorLog) Append(batches []byte, gapsBelow int64) error {
 // AwaitCommit waits until the high watermark has reached an offset.
 func (l MirrorLog) AwaitCommit(ctx context.Context, offset int64) error {
 	done := make(chan error, 1)
-	expire := l.r.onCommitted(l.epoch, offset, func(err error) { done <- err })
+	expire := l.r.OnCommitted(l.epoch, offset, func(err error) { done <- err })
 	if expire == nil {
 		return <-done
 	}
@@ -144,15 +85,7 @@ func (l MirrorLog) AwaitCommit(ctx context.Context, offset int64) error {
 }
 
 // RaiseStart follows the source's log start, whatever the cleanup policy is.
-func (l MirrorLog) RaiseStart(offset int64) error {
-	defer l.r.wakeReaders(anything) // Idle followers learn the new start.
-	l.r.role.RLock()
-	defer l.r.role.RUnlock()
-	if err := l.checkRoleLocked(); err != nil {
-		return err
-	}
-	return l.r.raiseLogStartLocked(offset, removal.LeaderStart(offset))
-}
+func (l MirrorLog) RaiseStart(offset int64) error { return l.r.FollowSourceStart(l.epoch, offset) }
 
 // Read returns a copy of the batches from an offset on, committed or not, and the aborted transactions among them. The last of several
 // batches may be incomplete, and erased records are left out. It waits for tiered storage.
@@ -167,7 +100,7 @@ func (l MirrorLog) Read(ctx context.Context, offset int64, maxBytes int) ([]byte
 	}
 	defer res.Release()
 	if res.Len() == 0 {
-		return nil, nil, lookupLog(l).damageAbove(offset, l.r.log().Damage())
+		return nil, nil, lookupLog(l).damageAbove(offset, l.r.Log().Damage())
 	}
 	content, err := res.Records.ReadAll()
 	for b, cut := range record.Split(content) {
@@ -180,8 +113,8 @@ func (l MirrorLog) Read(ctx context.Context, offset int64, maxBytes int) ([]byte
 
 // SaveValues durably keeps records in a file of the log's directory.
 func (l MirrorLog) SaveValues(batches []record.Batch) (path string, err error) {
-	return l.r.stored.SaveValues(batches)
+	return l.r.Stored.SaveValues(batches)
 }
 
 // NewTempFile returns a file without a name in the log's directory.
-func (l MirrorLog) NewTempFile() (*logdir.TempFile, error) { return l.r.stored.Dir().NewTempFile() }
+func (l MirrorLog) NewTempFile() (*logdir.TempFile, error) { return l.r.Stored.Dir().NewTempFile() }

@@ -50,14 +50,14 @@ func (h *history) play(t *testing.T, view func(*logstore.Log) compaction.Log) (e
 		for range 3 {
 			n.keyed("t", 0, "l", []byte("1"))
 		}
-		stored := n.replica("t").stored
+		stored := n.replica("t").Stored
 		eager := n.b.compactor.NewReplica(view(stored), 0)
 		for stored.Moving() {
 			eager.Update(n.c.partition("t"))
 			time.Sleep(10 * time.Second)
 		}
 		eager.Remove()
-		require.Equal(t, to, n.replica("t").stored.Dir().Path())
+		require.Equal(t, to, n.replica("t").Stored.Dir().Path())
 		n.inTransaction("t", 1, "m", "1")
 		n.endTransaction("t", true)
 		time.Sleep(time.Hour) // what may go is gone
@@ -79,15 +79,15 @@ func TestResumedMoveOfACompactedLogStartsOver(t *testing.T) {
 		to := n.elsewhere("t")
 		require.NoError(t, n.move("t", to))
 		time.Sleep(time.Second)
-		require.True(t, n.replica("t").stored.Moving())
+		require.True(t, n.replica("t").Stored.Moving())
 		n.failDisk(to)
 		n.keyed("t", 0, "k", nil)
 		n.keyed("t", 0, "l", []byte("2"))
 		time.Sleep(time.Hour)
-		require.False(t, n.replica("t").stored.Moving())
+		require.False(t, n.replica("t").Stored.Moving())
 		n.crash(1, 100)
 		n.start()
-		require.True(t, n.replica("t").stored.Moving(), "the move goes on")
+		require.True(t, n.replica("t").Stored.Moving(), "the move goes on")
 		n.awaitMove("t", to)
 		require.Equal(t, map[string]string{"l": "2"}, n.committed("t"))
 		time.Sleep(2 * time.Minute)
@@ -135,7 +135,7 @@ func (n *clusterNode) endTransaction(topic string, commit bool) {
 
 // committed returns the newest value of every key as a reader of committed data finds it.
 func (n *clusterNode) committed(topic string) map[string]string {
-	t, log := n.c.t, n.replica(topic).log()
+	t, log := n.c.t, n.replica(topic).Log()
 	newest := map[string]string{}
 	for from, end := log.LogStartOffset(), log.LastStableOffset(); from < end; {
 		read, err := log.Read(partition.ReadRequest{Offset: from, MaxBytes: 1, MinOneBatch: true, UpTo: partition.LastStable, WithAborted: true})

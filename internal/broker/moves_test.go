@@ -27,7 +27,7 @@ func (n *clusterNode) move(topic, dir string) error {
 
 // elsewhere returns the directory in which a replica is not.
 func (n *clusterNode) elsewhere(topic string) string {
-	if n.replica(topic).stored.Dir().Path() == "data" {
+	if n.replica(topic).Stored.Dir().Path() == "data" {
 		return "more"
 	}
 	return "data"
@@ -36,7 +36,7 @@ func (n *clusterNode) elsewhere(topic string) string {
 // awaitMove waits until a replica is where it shall be.
 func (n *clusterNode) awaitMove(topic, dir string) {
 	n.c.t.Helper()
-	require.Eventually(n.c.t, func() bool { return n.replica(topic).stored.Dir().Path() == dir && !n.replica(topic).stored.Moving() }, 10*time.Minute, time.Second)
+	require.Eventually(n.c.t, func() bool { return n.replica(topic).Stored.Dir().Path() == dir && !n.replica(topic).Stored.Moving() }, 10*time.Minute, time.Second)
 }
 
 // A leader moves under appends and replication without a failed request.
@@ -69,13 +69,13 @@ func TestReplicaMovesUnderLoad(t *testing.T) {
 			n.awaitMove(topic, to)
 			require.NoError(t, n.move(topic, to), "it is there")
 			time.Sleep(time.Second)
-			require.Equal(t, n.replica(topic).stored.Dir().ID(), c.partition(topic).Directory(1), "the controller knows")
+			require.Equal(t, n.replica(topic).Stored.Dir().ID(), c.partition(topic).Directory(1), "the controller knows")
 		}
 		close(stop)
 		count := <-written
 		require.Greater(t, count, 400)
 		c.settles(topic)
-		require.EqualValues(t, count+1, n.replica(topic).log().LogEndOffset())
+		require.EqualValues(t, count+1, n.replica(topic).Log().LogEndOffset())
 		time.Sleep(2 * time.Minute)
 		require.Equal(t, []string{topic + "-0"}, n.folders(topic+"-0"), "nothing is left behind")
 	})
@@ -102,7 +102,7 @@ func TestMoveKeepsAProducerWithOldTimestamps(t *testing.T) {
 			n.awaitMove("t", dir)
 			send(0)
 			send(1)
-			log := n.replica("t").log()
+			log := n.replica("t").Log()
 			require.EqualValues(t, 7, log.LogEndOffset())
 			read, err := log.Read(partition.ReadRequest{MaxBytes: 1 << 20})
 			require.NoError(t, err)
@@ -125,7 +125,7 @@ func TestFollowerMovesAndIsCut(t *testing.T) {
 		to := n.elsewhere("t")
 		require.NoError(t, n.move("t", to))
 		time.Sleep(time.Second)
-		require.NotEqual(t, to, n.replica("t").stored.Dir().Path(), "slowly")
+		require.NotEqual(t, to, n.replica("t").Stored.Dir().Path(), "slowly")
 		var future []logstore.ReplicaInfo
 		for _, d := range n.b.LogDirs(nil) {
 			for _, r := range d.Replicas {
@@ -137,9 +137,7 @@ func TestFollowerMovesAndIsCut(t *testing.T) {
 		}
 		require.Len(t, future, 1)
 		old := n.replica("t")
-		old.role.Lock()
-		require.NoError(t, old.log().Truncate(2)) // as a new leader would have it
-		old.role.Unlock()
+		old.EditAlone(func(log *partition.Partition) { require.NoError(t, log.Truncate(2)) }) // as a new leader would have it
 		n.awaitMove("t", to)
 		c.settles("t")
 	})
@@ -149,12 +147,12 @@ func TestMoveIsCanceled(t *testing.T) {
 	run(t, func(t *testing.T) {
 		c, topics, _ := twoDisks(t)
 		n, topic := c.nodes[1], topics[0]
-		from, to := n.replica(topic).stored.Dir().Path(), n.elsewhere(topic)
+		from, to := n.replica(topic).Stored.Dir().Path(), n.elsewhere(topic)
 		n.must(topic, strings.Repeat("x", 1000))
 		require.NoError(t, n.move(topic, to))
 		require.NoError(t, n.move(topic, from))
 		time.Sleep(2 * time.Minute)
-		require.Equal(t, from, n.replica(topic).stored.Dir().Path())
+		require.Equal(t, from, n.replica(topic).Stored.Dir().Path())
 		require.Equal(t, []string{topic + "-0"}, n.folders(topic+"-0"))
 
 		require.NoError(t, n.move(topic, to))
@@ -184,10 +182,10 @@ func TestLastRequestOfAMoveWins(t *testing.T) {
 						return
 					}
 					r := n.replica("t")
-					require.Equal(t, later[len(later)-1], r.stored.Dir().Path(), "asked at operation %d", at)
-					require.False(t, r.stored.Moving())
-					require.EqualValues(t, 5, r.log().LogEndOffset())
-					require.Equal(t, r.stored.Dir().ID(), n.c.partition("t").Directory(1), "the controller knows")
+					require.Equal(t, later[len(later)-1], r.Stored.Dir().Path(), "asked at operation %d", at)
+					require.False(t, r.Stored.Moving())
+					require.EqualValues(t, 5, r.Log().LogEndOffset())
+					require.Equal(t, r.Stored.Dir().ID(), n.c.partition("t").Directory(1), "the controller knows")
 					require.Equal(t, []string{"t-0"}, n.folders("t-0"), "nothing is left behind")
 				})
 			}
@@ -200,9 +198,9 @@ func TestLastRequestOfAMoveWins(t *testing.T) {
 func TestMoveCanceledWhileTheCopyIsSyncedKeepsTheOriginal(t *testing.T) {
 	run(t, func(t *testing.T) {
 		n := movable(t, "data", "more")
-		original := n.replica("t").log()
+		original := n.replica("t").Log()
 		require.True(t, n.moveInterrupted(syncsCopy, "data"))
-		require.True(t, original == n.replica("t").log(), "the log was swapped")
+		require.True(t, original == n.replica("t").Log(), "the log was swapped")
 	})
 }
 
@@ -243,12 +241,12 @@ func TestMoveErrors(t *testing.T) {
 		c.deleteTopic(topics[1]) // the other directory has fewer partitions now
 		c.reassign("later", 2, 1)
 		c.settles("later")
-		require.Equal(t, "more", n.replica("later").stored.Dir().Path(), "it begins where it was told to")
+		require.Equal(t, "more", n.replica("later").Stored.Dir().Path(), "it begins where it was told to")
 
 		for _, name := range []string{"new1", "new2", "new3"} {
 			require.ErrorIs(t, n.move(name, "more"), kerr.UnknownTopicOrPartition)
 			c.createTopic(name, []int32{1})
-			require.Equal(t, "more", n.replica(name).stored.Dir().Path(), "the request came before the topic")
+			require.Equal(t, "more", n.replica(name).Stored.Dir().Path(), "the request came before the topic")
 		}
 
 		n.failDisk("more")
@@ -267,9 +265,9 @@ func TestTargetOfAMoveFails(t *testing.T) {
 		n.failDisk("more")
 		require.NoError(t, n.move(topic, "more"))
 		time.Sleep(time.Second)
-		require.Equal(t, "data", n.replica(topic).stored.Dir().Path())
+		require.Equal(t, "data", n.replica(topic).Stored.Dir().Path())
 		n.must(topic, "b")
-		require.False(t, n.replica(topic).stored.Moving())
+		require.False(t, n.replica(topic).Stored.Moving())
 		n.crash(1, 100)
 	})
 }
@@ -287,11 +285,11 @@ func TestCrashWhileAReplicaMoves(t *testing.T) {
 				n := c.nodes[1]
 				n.start()
 				time.Sleep(time.Minute)
-				require.False(t, n.replica("t").stored.Moving(), "an unfinished move goes on")
+				require.False(t, n.replica("t").Stored.Moving(), "an unfinished move goes on")
 				n.must("t", "after")
-				require.EqualValues(t, 6, n.replica("t").log().LogEndOffset())
+				require.EqualValues(t, 6, n.replica("t").Log().LogEndOffset())
 				require.Equal(t, int64(1), c.partition("t").Incarnation(1))
-				require.Equal(t, n.replica("t").stored.Dir().ID(), c.partition("t").Directory(1))
+				require.Equal(t, n.replica("t").Stored.Dir().ID(), c.partition("t").Directory(1))
 				time.Sleep(2 * time.Minute)
 				require.Len(t, n.folders("t-0"), 1)
 			})
@@ -316,7 +314,7 @@ func movable(t *testing.T, dirs ...string) *clusterNode {
 	n.start()
 	c.createTopic("t", []int32{1}, "flush.messages", "1")
 	n.must("t", "a", "b", "c", "d", "e")
-	require.Equal(t, dirs[0], n.replica("t").stored.Dir().Path())
+	require.Equal(t, dirs[0], n.replica("t").Stored.Dir().Path())
 	return n
 }
 
@@ -326,14 +324,11 @@ func TestAppendsDoNotWaitForTheCopyToBeSynced(t *testing.T) {
 		c, topics, _ := twoDisks(t)
 		n, topic := c.nodes[1], topics[0]
 		r := n.replica(topic)
-		var synced []string
+		var synced atomic.Bool
 		n.faults.SetHook(func(c faultfs.Call) error {
-			if syncsCopy(c) {
-				free := r.role.TryRLock()
-				if free {
-					r.role.RUnlock()
-				}
-				synced = append(synced, fmt.Sprint("free ", free))
+			if syncsCopy(c) && !synced.Load() {
+				r.Role() // This would wait for ever if the move held the role.
+				synced.Store(true)
 			}
 			return nil
 		})
@@ -341,7 +336,6 @@ func TestAppendsDoNotWaitForTheCopyToBeSynced(t *testing.T) {
 		require.NoError(t, n.move(topic, to))
 		n.awaitMove(topic, to)
 		n.faults.SetHook(nil)
-		require.NotEmpty(t, synced)
-		require.Equal(t, "free true", synced[0])
+		require.True(t, synced.Load())
 	})
 }

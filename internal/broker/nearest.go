@@ -16,7 +16,7 @@ import (
 // preferredReadReplica returns the broker that a consumer should read from (KIP-392), or model.NoLeader for this one. As with Kafka's
 // RackAwareReplicaSelector, the leader wins if it is in the consumer's rack. Otherwise the choice is the most advanced in-sync follower in
 // that rack that has the offset. A demoted broker is left out, because clients may be unable to reach it.
-func (r *replica) preferredReadReplica(req *FetchRequest, offset int64) int32 {
+func (r *hosted) preferredReadReplica(req *FetchRequest, offset int64) int32 {
 	if req.Rack == "" || req.ReplicaID >= 0 || r.b.Config().Replication.Selector != config.RackAwareSelector {
 		return model.NoLeader
 	}
@@ -32,18 +32,13 @@ func (r *replica) preferredReadReplica(req *FetchRequest, offset int64) int32 {
 	if inRack(r.b.o.NodeID) {
 		return model.NoLeader
 	}
-	r.insync.Lock()
-	defer r.insync.Unlock()
-	if r.insync.leader == nil {
-		return model.NoLeader
-	}
 	best := isr.Follower{ID: model.NoLeader}
-	for f := range r.insync.leader.Followers(time.Now()) {
+	r.EachFollower(time.Now(), func(f isr.Follower) {
 		holds := f.InSync && f.LogStart >= 0 && f.LogStart <= offset && offset <= f.LogEnd
 		if holds && inRack(f.ID) && (best.ID < 0 || further(f, best)) {
 			best = f
 		}
-	}
+	})
 	return best.ID
 }
 
@@ -61,22 +56,22 @@ func further(f, than isr.Follower) bool {
 // checkCopiedUpTo sends a consumer to the leader if it is ahead of a replica that is still catching up. That happens when a broker gets
 // a new, empty replica of a partition that it has served before. OFFSET_OUT_OF_RANGE would make a client without leader epochs, such as
 // aiokafka, reset its position, and so repeat or skip records.
-func checkCopiedUpTo(r *replica, offset int64) error {
-	if r.role.leads() || offset <= r.log().LogEndOffset() || slices.Contains(r.partitionState().ISR, r.b.o.NodeID) {
+func checkCopiedUpTo(r *hosted, offset int64) error {
+	if r.Leads() || offset <= r.Log().LogEndOffset() || slices.Contains(r.State().ISR, r.b.o.NodeID) {
 		return nil
 	}
-	return fmt.Errorf("the replica of %s on this broker has not reached offset %d yet: %w", r.tp, offset, kerr.NotLeaderForPartition)
+	return fmt.Errorf("the replica of %s on this broker has not reached offset %d yet: %w", r.Name, offset, kerr.NotLeaderForPartition)
 }
 
 // sendBackToLeader redirects a consumer that the leader has sent here, if this follower has left the ISR and has nothing more for it. The
 // consumer would otherwise hear "no new records" until it asks the leader again, five minutes or more later. An error would not do:
 // franz-go stays with a follower after NOT_LEADER_OR_FOLLOWER unless the leader epoch has changed.
-func (op *fetchOp) sendBackToLeader(r *replica, res *FetchedPartition) {
+func (op *fetchOp) sendBackToLeader(r *hosted, res *FetchedPartition) {
 	if op.req.Rack == "" || op.req.ReplicaID >= 0 || op.req.ReplicaID == debugConsumer || res.Err != nil || res.Read.Len() > 0 {
 		return
 	}
-	if !r.role.leads() && !slices.Contains(r.partitionState().ISR, r.b.o.NodeID) {
-		res.PreferredReadReplica, _ = r.currentLeader()
+	if !r.Leads() && !slices.Contains(r.State().ISR, r.b.o.NodeID) {
+		res.PreferredReadReplica, _ = r.CurrentLeader()
 	}
 }
 
@@ -94,21 +89,19 @@ func (op *fetchOp) redirectStrayConsumer(p *FetchPartition, res *FetchedPartitio
 const consumerMemory = 30 * time.Second
 
 // noteConsumer records that a consumer reads this replica. A leader need not, because a change of its role makes every fetch read again.
-func (r *replica) noteConsumer() {
-	if !r.role.leads() {
-		r.consumedUntil.Store(int64(time.Since(r.b.isr.Base) + consumerMemory))
+func (r *hosted) noteConsumer() {
+	if !r.Leads() {
+		r.consumedUntil.Store(int64(time.Since(r.b.shared.ISR.Base) + consumerMemory))
 	}
 }
 
 // HasConsumers implements replication.ReadReplica. The session of a quiet partition does not read it, but stays on its list.
-func (r *replica) HasConsumers() bool {
+func (r *hosted) HasConsumers() bool {
 	until := time.Duration(r.consumedUntil.Load())
 	if until == 0 {
 		return false
 	}
-	r.waits.Lock()
-	defer r.waits.Unlock()
-	return r.waits.reads.head != nil || time.Since(r.b.isr.Base) < until
+	return r.HasWaitingConsumer() || time.Since(r.b.shared.ISR.Base) < until
 }
 
-var _ replication.ReadReplica = (*replica)(nil)
+var _ replication.ReadReplica = (*hosted)(nil)

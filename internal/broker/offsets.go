@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/broker/tiered"
 )
 
 // Special timestamps of ListOffsets.
@@ -47,12 +48,12 @@ func (b *Broker) listOffset(req *ListOffsetsRequest, p *ListOffsetsPartition) Li
 		return ListedOffset{Err: err}
 	}
 	// Only a debug consumer may ask a follower.
-	if err := r.checkLeaderEpoch(p.CurrentLeaderEpoch, req.ReplicaID != debugConsumer); err != nil {
+	if err := r.CheckLeaderEpoch(p.CurrentLeaderEpoch, req.ReplicaID != debugConsumer); err != nil {
 		return ListedOffset{Err: err}
 	}
 	// A new leader's high watermark may be lower than its predecessor's. Until it has caught up, an answer that depends on it could move
 	// a client backwards (KIP-207). The log start and records below the high watermark do not depend on it.
-	lagging := req.ReplicaID == model.NoLeader && !r.highWatermarkReachedEpoch()
+	lagging := req.ReplicaID == model.NoLeader && !r.HighWatermarkReachedEpoch()
 	query := offsetQuery{r: r, p: p, upper: r.readableEnd(req)}
 	var found ListedOffset
 	if req.BySegment {
@@ -62,7 +63,7 @@ func (b *Broker) listOffset(req *ListOffsetsRequest, p *ListOffsetsPartition) Li
 	}
 	found.Err = r.damage.ReadError(found.Err)
 	if lagging && found.Err == nil && (p.Timestamp == latestOffset || found.Offset == model.NoOffset) {
-		found.Err = fmt.Errorf("%s: the high watermark has not reached the start of this leader's epoch: %w", r.tp, kerr.OffsetNotAvailable)
+		found.Err = fmt.Errorf("%s: the high watermark has not reached the start of this leader's epoch: %w", r.Name, kerr.OffsetNotAvailable)
 	}
 	if found.Err == nil && p.Timestamp >= 0 && found.Offset >= 0 && req.Client.RestoresStore() {
 		query.beginRead(req, found.Offset)
@@ -71,8 +72,8 @@ func (b *Broker) listOffset(req *ListOffsetsRequest, p *ListOffsetsPartition) Li
 }
 
 // readableEnd returns the exclusive end of what the requester may see.
-func (r *replica) readableEnd(req *ListOffsetsRequest) int64 {
-	o := r.log().Offsets()
+func (r *hosted) readableEnd(req *ListOffsetsRequest) int64 {
+	o := r.Log().Offsets()
 	switch {
 	case req.ReplicaID != model.NoLeader:
 		return o.LogEnd
@@ -83,14 +84,16 @@ func (r *replica) readableEnd(req *ListOffsetsRequest) int64 {
 	}
 }
 
-// offsetQuery searches the disk and the tier (coldoffsets.go) for one partition of a ListOffsets request.
+// offsetQuery searches the disk and the tier for one partition of a ListOffsets request.
 type offsetQuery struct {
-	r *replica
+	r *hosted
 	// p is the question. It also keeps how far the tier was searched, because a query that waits for the store is repeated.
 	p *ListOffsetsPartition
 	// upper is the exclusive end of what the requester may see.
 	upper int64
 }
+
+func (q offsetQuery) search() tiered.Search { return q.r.tier.Search(q.upper, &q.p.searched) }
 
 func (q offsetQuery) offset() ListedOffset {
 	ts := q.p.Timestamp
@@ -98,22 +101,22 @@ func (q offsetQuery) offset() ListedOffset {
 	switch ts {
 	case latestOffset:
 		if q.p.RecordsEnd {
-			q.upper = recordsEnd(q.r.log(), q.upper)
+			q.upper = recordsEnd(q.r.Log(), q.upper)
 		}
-		return ListedOffset{Offset: q.upper, Timestamp: model.NoTimestamp, LeaderEpoch: q.r.log().LatestEpoch()}
+		return ListedOffset{Offset: q.upper, Timestamp: model.NoTimestamp, LeaderEpoch: q.r.Log().LatestEpoch()}
 	case earliestOffset:
-		return q.listed(q.r.log().LogStartOffset())
+		return q.listed(q.r.Log().LogStartOffset())
 	case earliestLocal:
-		return q.listed(q.r.log().LocalStart())
+		return q.listed(q.r.Log().LocalStart())
 	case maxTimestamp:
-		found, err := q.maxTimestamp()
+		found, err := q.search().MaxTimestamp()
 		if err != nil || found.Offset < 0 || found.Offset >= q.upper {
 			none.Err = err
 			return none
 		}
 		return ListedOffset{Offset: found.Offset, Timestamp: found.Timestamp, LeaderEpoch: found.LeaderEpoch}
 	case latestTiered, earliestPendingUpload:
-		offset, err := q.tierOffset(ts == earliestPendingUpload)
+		offset, err := q.search().TierOffset(ts == earliestPendingUpload)
 		if offset < 0 {
 			none.Err = err
 			return none
@@ -124,7 +127,7 @@ func (q offsetQuery) offset() ListedOffset {
 		none.Err = fmt.Errorf("timestamp %d is none of the special ones: %w", ts, kerr.UnsupportedVersion)
 		return none
 	}
-	found, ok, err := q.offsetForTime()
+	found, ok, err := q.search().OffsetForTime(ts)
 	if err != nil || !ok {
 		none.Err = err
 		return none
@@ -134,7 +137,7 @@ func (q offsetQuery) offset() ListedOffset {
 
 // listed returns an offset with its leader epoch.
 func (q offsetQuery) listed(offset int64) ListedOffset {
-	return ListedOffset{Offset: offset, Timestamp: model.NoTimestamp, LeaderEpoch: q.r.log().EpochAt(offset)}
+	return ListedOffset{Offset: offset, Timestamp: model.NoTimestamp, LeaderEpoch: q.r.Log().EpochAt(offset)}
 }
 
 // EpochEnds answers OffsetForLeaderEpoch in the order of the request.
@@ -144,20 +147,13 @@ func (b *Broker) EpochEnds(_ context.Context, ps []EpochEndPartition) []EpochEnd
 		out[i] = EpochEnd{LeaderEpoch: model.NoEpoch, EndOffset: model.NoOffset}
 		r, err := b.lookup(TopicRef{Name: p.Topic}, p.Partition)
 		if err == nil {
-			err = r.checkLeaderEpoch(p.CurrentLeaderEpoch, true)
+			err = r.CheckLeaderEpoch(p.CurrentLeaderEpoch, true)
 		}
 		if err != nil {
 			out[i].Err = err
 			continue
 		}
-		out[i].LeaderEpoch, out[i].EndOffset = r.log().EpochEnd(p.LeaderEpoch)
+		out[i].LeaderEpoch, out[i].EndOffset = r.Log().EpochEnd(p.LeaderEpoch)
 	}
 	return out
-}
-
-// highWatermarkReachedEpoch reports whether a leader's high watermark has passed the start of its epoch.
-func (r *replica) highWatermarkReachedEpoch() bool {
-	r.role.RLock()
-	defer r.role.RUnlock()
-	return r.log().HighWatermark() >= r.role.epochStart
 }

@@ -13,7 +13,7 @@ import (
 // opening is a replica on its way to being hosted. It is planned, opened, activated and hosted, and only the first and the last step
 // need Broker.applying. Requests do not find it before the last.
 type opening struct {
-	r *replica
+	r *hosted
 	*topicPlan
 	// replaceLost is logstore.Spec.ReplaceLost.
 	replaceLost bool
@@ -32,11 +32,11 @@ func (b *Broker) newTopicPlan(img *metadata.Image, t *metadata.Topic) *topicPlan
 }
 
 func (o *opening) id() model.PartitionID {
-	return model.PartitionID{Topic: o.topic.ID, Partition: o.r.tp.Partition}
+	return model.PartitionID{Topic: o.topic.ID, Partition: o.r.Name.Partition}
 }
 
 func (o *opening) incarnation() int64 {
-	return o.topic.Partitions[o.r.tp.Partition].Incarnation(o.r.b.o.NodeID)
+	return o.topic.Partitions[o.r.Name.Partition].Incarnation(o.r.b.o.NodeID)
 }
 
 // planAssigned returns the replicas and incarnations that are new on this broker. It follows dropObsolete.
@@ -56,7 +56,7 @@ func (b *Broker) planAssigned(d *metadata.Delta) (planned []*opening) {
 			if plan == nil {
 				plan = b.newTopicPlan(d.New, t)
 			}
-			planned = append(planned, &opening{newReplica(b, h, p), plan, b.mayReplaceLostLog(d.New, t, p)})
+			planned = append(planned, &opening{newHosted(b, h, p), plan, b.mayReplaceLostLog(d.New, t, p)})
 		}
 	}
 	return planned
@@ -93,18 +93,18 @@ func (b *Broker) queueAssigned(d *metadata.Delta) {
 func (b *Broker) open(ctx context.Context, batch []*opening) {
 	specs := make([]logstore.Spec, len(batch))
 	for i, o := range batch {
-		r, p := o.r, o.topic.Partitions[o.r.tp.Partition]
+		r, p := o.r, o.topic.Partitions[o.r.Name.Partition]
 		specs[i] = logstore.Spec{
-			Name: r.tp, TopicID: o.topic.ID, Incarnation: o.incarnation(), AssignedDir: p.Directory(b.o.NodeID), Config: o.config, Owner: r,
+			Name: r.Name, TopicID: o.topic.ID, Incarnation: o.incarnation(), AssignedDir: p.Directory(b.o.NodeID), Config: o.config, Owner: r,
 			ReplaceLost: o.replaceLost,
 			InSync:      slices.Contains(slices.Concat(p.ISR, p.ELR, p.LastKnownELR), b.o.NodeID),
 			NewCopy:     o.img.MayHaveReplacedLog(p, b.o.NodeID),
-			Lost:        b.missingFilesReporter(r.tp, p),
-			EndInDoubt:  b.damagedJournalReporter(r.tp, p),
+			Lost:        b.missingFilesReporter(r.Name, p),
+			EndInDoubt:  b.damagedJournalReporter(r.Name, p),
 		}
 	}
 	for i, l := range b.store.Open(ctx, specs) {
-		batch[i].r.stored = l
+		batch[i].r.Stored = l
 	}
 }
 
@@ -113,22 +113,22 @@ func (b *Broker) activate(batch []*opening) {
 	logs := make([]*logstore.Log, len(batch))
 	for i, o := range batch {
 		r := o.r
-		if logs[i] = r.stored; r.log() == nil {
+		if logs[i] = r.Stored; r.Log() == nil {
 			continue
 		}
-		r.compaction = b.compactor.NewReplica(r.stored, r.stored.CompactedOffset())
-		r.erasure.noteOpened(r.log(), r.stored.CompactedOffset())
-		r.setTier(o.topic.TierID)
+		r.compaction = b.compactor.NewReplica(r.Stored, r.Stored.CompactedOffset())
+		r.erasure.noteOpened(r.Log(), r.Stored.CompactedOffset())
+		r.tier.Set(o.topic.TierID)
 		if r.electableThoughEmpty(o.img) {
-			r.role.change(following, refilling)
+			r.BeginRefill()
 		}
 	}
 	b.store.Activate(logs)
 }
 
 // forEachPlan calls fn with the adjacent replicas that share a plan.
-func forEachPlan(batch []*opening, fn func(*topicPlan, []*replica)) {
-	var rs []*replica
+func forEachPlan(batch []*opening, fn func(*topicPlan, []*hosted)) {
+	var rs []*hosted
 	for i, o := range batch {
 		if rs = append(rs, o.r); i+1 == len(batch) || batch[i+1].topicPlan != o.topicPlan {
 			fn(o.topicPlan, rs)
@@ -141,16 +141,16 @@ func forEachPlan(batch []*opening, fn func(*topicPlan, []*replica)) {
 func (b *Broker) host(batch []*opening) {
 	d := metadata.Delta{New: b.newest.Load()}
 	var c roleChanges
-	forEachPlan(batch, func(plan *topicPlan, rs []*replica) {
+	forEachPlan(batch, func(plan *topicPlan, rs []*hosted) {
 		t := metadata.TopicDelta{New: d.New.TopicByID(plan.topic.ID)}
 		if plan.img != d.New {
 			b.configure(t.New.Name, rs, d.New)
 		}
 		for _, r := range rs {
-			if r.log() != nil && plan.topic.TierID != t.New.TierID {
-				r.setTier(t.New.TierID)
+			if r.Log() != nil && plan.topic.TierID != t.New.TierID {
+				r.tier.Set(t.New.TierID)
 			}
-			t.Partitions = append(t.Partitions, r.tp.Partition)
+			t.Partitions = append(t.Partitions, r.Name.Partition)
 		}
 		rs[0].topic.update(rs, nil)
 		b.applyRoles(d.New, &t, &c)

@@ -70,7 +70,7 @@ func (c *cluster) requireCopiedAgain(id int32, was int64, want map[string]string
 	require.Empty(c.t, c.lossKinds())
 }
 
-// broker.B6
+// replica.R4
 func TestRevertedReplicaIsCopiedAgain(t *testing.T) {
 	for name, order := range map[string]struct{ stop, before, after []int32 }{
 		"alone":                   {stop: []int32{1}},
@@ -87,7 +87,7 @@ func TestRevertedReplicaIsCopiedAgain(t *testing.T) {
 				c.startInTurn(append(order.before, 1)...)
 				if order.after != nil {
 					require.Equal(t, model.NoLeader, c.partition("t").Leader)
-					require.ErrorIs(t, c.nodes[1].replica("t").checkLeaderEpoch(model.NoEpoch, false), kerr.NotLeaderForPartition)
+					require.ErrorIs(t, c.nodes[1].replica("t").CheckLeaderEpoch(model.NoEpoch, false), kerr.NotLeaderForPartition)
 					require.True(t, c.nodes[1].holds("t", "secret"), "it may be the last copy")
 				}
 				c.startInTurn(order.after...)
@@ -202,7 +202,7 @@ func TestRevertedReplicaWithAllRecordsIsCompactedAtOnce(t *testing.T) {
 		c.stopInTurn(2)
 		n.fs = snapshot
 		c.startInTurn(2)
-		repair := &private.RangeRequest{TopicID: n.replica("t").key().Topic, To: 1, Incarnation: was[1]}
+		repair := &private.RangeRequest{TopicID: n.replica("t").PartitionID().Topic, To: 1, Incarnation: was[1]}
 		_, err := n.b.readRange(repair)
 		require.ErrorIs(t, err, kerr.ReplicaNotAvailable)
 		time.Sleep(2 * time.Minute)

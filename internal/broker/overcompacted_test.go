@@ -38,7 +38,7 @@ func (c *cluster) requireSameTables(want map[string]string) {
 	}
 }
 
-// broker.B6
+// replica.R4
 func TestReplicaThatWasCompactedInFavorOfLostRecordsIsCopiedAgain(t *testing.T) {
 	run(t, func(t *testing.T) {
 		c := newCluster(t, 3)
@@ -96,7 +96,7 @@ func TestReplicaThatWasCopyingACompactedLogIsCopiedAgain(t *testing.T) {
 		c.stopInTurn(2)
 		c.stallCopiesAt(3)
 		c.startInTurn(2)
-		require.EqualValues(t, 3, c.nodes[2].replica("t").log().LogEndOffset())
+		require.EqualValues(t, 3, c.nodes[2].replica("t").Log().LogEndOffset())
 		c.stopInTurn(2, 1)
 		c.refused.Store(nil)
 		c.electAbsentReplica()

@@ -58,7 +58,7 @@ func TestBytesThatTheCleanersWrite(t *testing.T) {
 					write(load.perMinute, func(int) int { return random.IntN(load.keys) })
 				}
 				t.Logf("the cleaners wrote %.0f bytes; the leader's log has %d bytes and %.0f tombstones", written()-before,
-					c.nodes[1].replica("t").log().Size(), c.nodes[1].metric("kbroker_compaction_held"))
+					c.nodes[1].replica("t").Log().Size(), c.nodes[1].metric("kbroker_compaction_held"))
 				require.Less(t, written()-before, load.atMost)
 			})
 		})

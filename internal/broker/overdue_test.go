@@ -32,7 +32,7 @@ func (c *cluster) compactTable(ids ...int32) {
 	c.trickle(time.Minute)
 	for _, id := range ids {
 		r := c.nodes[id].replica("t")
-		r.compaction.Force(r.log().LogEndOffset())
+		r.compaction.Force(r.Log().LogEndOffset())
 	}
 	time.Sleep(time.Minute)
 }
@@ -235,7 +235,7 @@ func TestPassForTheOthersMakesNoFurtherPassDue(t *testing.T) {
 			c.nodes[3].shutDown(true)
 			for id := int32(1); id <= 2; id++ {
 				r := c.nodes[id].replica("t")
-				r.compaction.Force(r.log().LogEndOffset())
+				r.compaction.Force(r.Log().LogEndOffset())
 			}
 			write(5 * time.Second)
 			ahead := c.nodes[1].cleanUpTo("t")

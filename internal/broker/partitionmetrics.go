@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/kbroker/kbroker/internal/base/lists"
+	"github.com/kbroker/kbroker/replication/isr"
 )
 
 var (
@@ -46,12 +47,12 @@ func (b *Broker) collectSizes(s scrape, limit int) {
 		rest, hasRest := int64(0), false
 		for _, r := range hosted[topic].all() {
 			switch {
-			case r == nil || r.log() == nil:
+			case r == nil || r.Log() == nil:
 			case limit > 0:
-				s.gauge(descPartitionSize, r.log().Size(), topic, strconv.Itoa(int(r.tp.Partition)))
+				s.gauge(descPartitionSize, r.Log().Size(), topic, strconv.Itoa(int(r.Name.Partition)))
 				limit--
 			default:
-				rest, hasRest = rest+r.log().Size(), true
+				rest, hasRest = rest+r.Log().Size(), true
 			}
 		}
 		if hasRest {
@@ -66,7 +67,7 @@ func (b *Broker) collectLag(s scrape) {
 	for r := range b.replicas {
 		switch r.state() {
 		case "follower":
-			own = max(own, r.catchUpTo.Load()-r.log().LogEndOffset())
+			own = max(own, r.catchUpTo.Load()-r.Log().LogEndOffset())
 		case "leader":
 			r.addFollowerLag(followers, now)
 		}
@@ -77,16 +78,10 @@ func (b *Broker) collectLag(s scrape) {
 	}
 }
 
-func (r *replica) addFollowerLag(byBroker map[int32]int64, now time.Time) {
-	r.insync.Lock()
-	defer r.insync.Unlock()
-	if r.insync.leader == nil {
-		return
-	}
-	end := r.log().LogEndOffset()
-	for f := range r.insync.leader.Followers(now) {
+func (r *hosted) addFollowerLag(byBroker map[int32]int64, now time.Time) {
+	r.EachFollower(now, func(f isr.Follower) {
 		if f.LogEnd >= 0 {
-			byBroker[f.ID] += max(0, end-f.LogEnd)
+			byBroker[f.ID] += max(0, r.Log().LogEndOffset()-f.LogEnd)
 		}
-	}
+	})
 }

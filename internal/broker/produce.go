@@ -12,7 +12,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/compute"
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/broker/logdir"
+	"github.com/kbroker/kbroker/internal/broker/replica"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/protocol/record"
@@ -26,7 +26,7 @@ func (b *Broker) Produce(ctx context.Context, req ProduceRequest, done func([]Pr
 	op.results = slices.Grow(op.oneResult[:0], len(req.Partitions))[:len(req.Partitions)]
 	op.pending.Store(1) // held until every partition was tried, so that an early commit cannot answer for the rest
 	checks := b.verifyTxn(ctx, &req)
-	unsynced := make([]*replica, 0, 16)
+	unsynced := make([]*hosted, 0, 16)
 	heldBytes := 0
 	for i := range req.Partitions {
 		var check txnCheck
@@ -38,10 +38,10 @@ func (b *Broker) Produce(ctx context.Context, req ProduceRequest, done func([]Pr
 		}
 		if heldBytes += len(req.Partitions[i].Records); heldBytes >= maxHeldBytes {
 			heldBytes = 0
-			op.held.release()
+			op.held.Release()
 		}
 	}
-	op.held.release()
+	op.held.Release()
 	for _, r := range unsynced { // only now, so that one sync covers the whole request
 		r.RequestSync()
 	}
@@ -56,7 +56,7 @@ const maxHeldBytes = 256 << 10
 const maxRecordErrors = 10_000
 
 // producePartition returns the replica if the caller has to request its sync.
-func (b *Broker) producePartition(ctx context.Context, op *produceOp, i int, req *ProduceRequest, check txnCheck) (unsynced *replica) {
+func (b *Broker) producePartition(ctx context.Context, op *produceOp, i int, req *ProduceRequest, check txnCheck) (unsynced *hosted) {
 	p, res := &req.Partitions[i], &op.results[i]
 	*res = ProduceResult{BaseOffset: model.NoOffset, LogAppendTime: model.NoTimestamp, LogStartOffset: model.NoOffset,
 		LeaderID: model.NoLeader, LeaderEpoch: model.NoEpoch}
@@ -69,20 +69,20 @@ func (b *Broker) producePartition(ctx context.Context, op *produceOp, i int, req
 	if check.err != nil {
 		res.Err = check.err // refused before the append, so without a log start offset
 		if errors.Is(check.err, kerr.NotLeaderForPartition) {
-			res.LeaderID, res.LeaderEpoch = r.currentLeader()
+			res.LeaderID, res.LeaderEpoch = r.CurrentLeader()
 		}
 		return nil
 	}
 	b.stats.bytesIn.Add(int64(len(p.Records)))
 	records := p.Records
 	if req.Convert != nil {
-		if records, res.Err = req.Convert(records, r.log().Config()); res.Err != nil {
+		if records, res.Err = req.Convert(records, r.Log().Config()); res.Err != nil {
 			return nil
 		}
 	}
-	var ap appended
+	var ap replica.Appended
 	if ap.RecordErrors, err = op.checkSchemas(ctx, req.CheckSchemas, r, records); err == nil {
-		op.awaitCodec(req.Turn, records, r.log().Config().CompressionType)
+		op.awaitCodec(req.Turn, records, r.Log().Config().CompressionType)
 		ap, err = r.appendFromClient(records, req.Acks, partition.AppendOptions{
 			Origin: partition.Client, ProduceVersion: req.Version, Verification: check.Verification, Producers: b.producers.forBatch(&check),
 			CPU: req.Turn,
@@ -96,31 +96,31 @@ func (b *Broker) producePartition(ctx context.Context, op *produceOp, i int, req
 		return nil
 	}
 	r.wrote(len(records))
-	r.noteWrite(req.Client, ap.end())
-	b.stats.countAppend(r.topic, ap.end()-ap.FirstOffset, len(p.Records))
+	r.noteWrite(req.Client, ap.End())
+	b.stats.countAppend(r.topic, ap.End()-ap.FirstOffset, len(p.Records))
 	res.BaseOffset, res.LogAppendTime, res.LogStartOffset = ap.FirstOffset, ap.LogAppendTime, ap.LogStartOffset
-	awaitsSync := ap.syncDue && (acksOneWaits(r.log()) || record.Batch(records).IsTransactional())
-	if req.Acks != -1 && ap.syncDue {
-		r.early.note(ap.end())
+	awaitsSync := ap.SyncDue && (acksOneWaits(r.Log()) || record.Batch(records).IsTransactional())
+	if req.Acks != -1 && ap.SyncDue {
+		r.AnsweredBeforeSync(ap.End())
 	}
-	if req.Acks != -1 && len(r.partitionState().Replicas) > 1 {
+	if req.Acks != -1 && len(r.State().Replicas) > 1 {
 		b.reports.noteEarlyAck(r)
 	}
 	switch {
 	case ap.Committed: // the only replica has it, and no sync is required
 	case req.Acks == -1: // mutant: early-ack
-		op.await(r, ap, i, untilCommitted)
-	case req.Acks == 1 && b.leaseWaits.mustWait(r): // mutant: ack-without-lease
-		until := untilLeased
+		op.await(r, ap, i, replica.UntilCommitted)
+	case req.Acks == 1 && b.leaseWaits.mustWait(r.State()): // mutant: ack-without-lease
+		until := replica.UntilLeased
 		if awaitsSync {
-			until = untilLeasedAndFlushed
+			until = replica.UntilLeasedAndFlushed
 		}
 		op.await(r, ap, i, until)
 		b.leaseWaits.parked.Wake()
 	case awaitsSync:
-		op.await(r, ap, i, untilFlushed)
+		op.await(r, ap, i, replica.UntilFlushed)
 	}
-	if ap.syncDue {
+	if ap.SyncDue {
 		return r
 	}
 	return nil
@@ -145,22 +145,22 @@ func (op *produceOp) awaitCodec(turn *compute.Turn, batch []byte, topicCompressi
 	}
 }
 
-func (op *produceOp) checkSchemas(ctx context.Context, check SchemaCheck, r *replica, batch []byte) ([]record.RecordError, error) {
-	rules := &r.log().Config().Schemas
+func (op *produceOp) checkSchemas(ctx context.Context, check SchemaCheck, r *hosted, batch []byte) ([]record.RecordError, error) {
+	rules := &r.Log().Config().Schemas
 	if !rules.ValidateKeys && !rules.ValidateValues || check == nil {
 		return nil, nil
 	}
 	if op.firstSchemaCheck.IsZero() {
 		op.firstSchemaCheck = time.Now()
 	}
-	err := check(ctx, op.firstSchemaCheck, r.tp.Topic, rules, batch)
+	err := check(ctx, op.firstSchemaCheck, r.Name.Topic, rules, batch)
 	if invalid, ok := errors.AsType[*record.RecordErrors](err); ok {
 		return invalid.Records, err
 	}
 	return nil, err
 }
 
-func (b *Broker) produceTarget(req *ProduceRequest, p *ProducePartition) (*replica, error) {
+func (b *Broker) produceTarget(req *ProduceRequest, p *ProducePartition) (*hosted, error) {
 	r, err := b.lookup(p.Topic, p.Partition)
 	if err != nil {
 		return nil, err
@@ -168,144 +168,53 @@ func (b *Broker) produceTarget(req *ProduceRequest, p *ProducePartition) (*repli
 	if req.Acks < -1 || req.Acks > 1 {
 		return nil, fmt.Errorf("acks %d: %w", req.Acks, kerr.InvalidRequiredAcks)
 	}
-	if !req.Internal && model.IsInternalTopic(r.tp.Topic) {
-		return nil, fmt.Errorf("cannot append to internal topic %s: %w", r.tp.Topic, kerr.InvalidTopicException)
+	if !req.Internal && model.IsInternalTopic(r.Name.Topic) {
+		return nil, fmt.Errorf("cannot append to internal topic %s: %w", r.Name.Topic, kerr.InvalidTopicException)
 	}
-	return r, b.o.Staleness.CheckWrite(r.partitionState())
+	return r, b.o.Staleness.CheckWrite(r.State())
 }
-
-// appended is the result of an append, with its leader epoch.
-type appended struct {
-	partition.AppendResult
-	epoch int32
-	// syncDue is set if the records need a sync before they are committed. The caller must request it.
-	syncDue bool
-}
-
-// end is the exclusive end of the appended records.
-func (a appended) end() int64 { return a.LastOffset + 1 }
 
 // appendFromClient appends the batches of a Produce request. If they go to a coordinator's topic, the coordinator is involved.
-func (r *replica) appendFromClient(batches []byte, acks int16, o partition.AppendOptions, held *wakeups) (appended, error) {
+func (r *hosted) appendFromClient(batches []byte, acks int16, o partition.AppendOptions, held *replica.Wakeups) (replica.Appended, error) {
 	var owner coordinator.Owner
-	if model.IsInternalTopic(r.tp.Topic) {
-		registered, _ := r.b.owners.Load(r.tp.Topic)
+	if model.IsInternalTopic(r.Name.Topic) {
+		registered, _ := r.b.owners.Load(r.Name.Topic)
 		owner, _ = registered.(coordinator.Owner)
 	}
 	if owner == nil {
 		return r.appendAsLeader(batches, acks, o, held)
 	}
 	if err := owner.CheckExternal(batches); err != nil {
-		return appended{}, err
+		return replica.Appended{}, err
 	}
 	res, err := r.appendAsLeader(batches, acks, o, held)
 	if err == nil {
-		owner.Reload(r.tp.Partition)
+		owner.Reload(r.Name.Partition)
 	}
 	return res, err
 }
 
-// appendAsLeader appends client or coordinator batches. With acks -1 it is refused while too few replicas are in sync.
-func (r *replica) appendAsLeader(recs []byte, acks int16, o partition.AppendOptions, held *wakeups) (appended, error) {
-	if t := r.tier.Load(); t != nil && r.role.leads() { // markers still pass, or their coordinator would wait for ever
-		if err := t.Fenced(); err != nil {
-			return appended{}, err
-		}
+// appendAsLeader appends the batches of a client or a coordinator.
+func (r *hosted) appendAsLeader(batches []byte, acks int16, o partition.AppendOptions, held *replica.Wakeups) (replica.Appended, error) {
+	if err := r.tier.CheckFenced(); err != nil {
+		return replica.Appended{}, err
 	}
-	return r.append(acks, held, func() (partition.AppendResult, error) {
-		use := logdir.Produce
-		if o.Origin == partition.Coordinator {
-			use = logdir.Coordinate
-		}
-		if err := r.stored.Admit(use, len(recs)); err != nil {
-			return partition.AppendResult{}, err
-		}
-		o.OnlyReplica = len(r.partitionState().Replicas) < 2 && !r.log().Config().SyncsByCount() && !r.b.syncs.transactions.Load()
-		return r.log().AppendAsLeader(recs, r.role.epoch, o)
-	})
-}
-
-// appendMarker appends an EndTxn marker, under the rule of acks -1.
-func (r *replica) appendMarker(m model.Marker) (appended, error) {
-	res, err := r.append(-1, nil, func() (partition.AppendResult, error) { return r.log().AppendMarker(m, r.role.epoch) })
-	if res.syncDue {
-		r.RequestSync()
-	}
-	return res, err
-}
-
-// append runs write under the role lock (broker.B3), then wakes the followers and advances the high watermark.
-func (r *replica) append(acks int16, held *wakeups, write func() (partition.AppendResult, error)) (appended, error) {
-	r.role.RLock()
-	if r.role.mirror != "" && r.role.leads() {
-		defer r.role.RUnlock()
-		return appended{}, &mirroredError{r.role.mirror, r.tp.Topic, "takes no writes"}
-	}
-	if !r.takesWritesLocked() {
-		defer r.role.RUnlock()
-		return appended{}, r.notLeaderLocked()
-	}
-	if acks == -1 {
-		if err := r.enoughInSyncLocked(); err != nil {
-			r.role.RUnlock()
-			return appended{}, err
-		}
-	}
-	res, err := write()
-	out := appended{AppendResult: res, epoch: r.role.epoch}
-	r.role.RUnlock()
-	return r.finishAppend(out, err, held)
-}
-
-// finishAppend tells everyone who is concerned of an append or its failure.
-func (r *replica) finishAppend(out appended, err error, held *wakeups) (appended, error) {
-	if out.Rolled {
-		r.flushAfterRoll(err == nil)
-		r.compaction.Grown()
-	}
+	res, err := r.Append(batches, acks, o, held)
 	if err != nil {
-		r.stored.HandleError(err)
-		r.recallIfAsked(err)
-		return out, err
+		r.tier.RecallIfAsked(err)
 	}
-	r.notifyReaders(logEnd, held)
-	if out.Committed {
-		r.highWatermarkAdvanced(nil, held)
-	} else if out.syncDue = r.SyncDue(); !out.syncDue { // otherwise Flushed does it
-		r.advanceHighWatermark(held)
-	}
-	return out, nil
-}
-
-func (r *replica) takesWritesLocked() bool {
-	t := r.tier.Load()
-	return r.role.is(leading, resigning) && (t == nil || !t.HoldsWrites())
-}
-
-// enoughInSyncLocked refuses a write that asks for all replicas while too few are in sync.
-func (r *replica) enoughInSyncLocked() error {
-	if len(r.partitionState().Replicas) < 2 {
-		return nil
-	}
-	r.insync.Lock()
-	defer r.insync.Unlock()
-	l := r.insync.leader
-	if l == nil || !l.BelowMin() {
-		return nil
-	}
-	return fmt.Errorf("%s has %d replicas in sync, min.insync.replicas asks for %d: %w",
-		r.tp, len(l.ISR()), r.log().Config().MinInsyncReplicas, kerr.NotEnoughReplicas)
+	return res, err
 }
 
 // failProduce records a refused append. It names the current leader if that is another broker.
-func (r *replica) failProduce(res *ProduceResult, err error, records []record.RecordError) {
+func (r *hosted) failProduce(res *ProduceResult, err error, records []record.RecordError) {
 	res.Err, res.RecordErrors = err, records
 	if errors.Is(err, kerr.NotLeaderForPartition) {
-		res.LeaderID, res.LeaderEpoch = r.currentLeader()
+		res.LeaderID, res.LeaderEpoch = r.CurrentLeader()
 	}
 	var early *record.RequestError
 	if !errors.As(err, &early) && !slices.ContainsFunc(errorsWithoutLogStart, func(e error) bool { return errors.Is(err, e) }) {
-		res.LogStartOffset = r.log().LogStartOffset()
+		res.LogStartOffset = r.Log().LogStartOffset()
 	}
 }
 
@@ -327,7 +236,7 @@ type produceOp struct {
 	// recordErrors counts those in the results. Only Produce uses it, firstSchemaCheck and held.
 	recordErrors     int
 	firstSchemaCheck time.Time
-	held             wakeups
+	held             replica.Wakeups
 	// codecBytes counts what has passed a codec since the last turn. Only Produce uses it.
 	codecBytes int
 	// replicates is set if some partition has followers in sync. Only Produce uses it.
@@ -341,12 +250,14 @@ type produceOp struct {
 
 // producedWait is the wait for one partition of a Produce request.
 type producedWait struct {
-	writeWait
+	wait   replica.Wait
+	r      *hosted
 	op     *produceOp
 	result *ProduceResult
 }
 
-func (w *producedWait) done(err error) {
+// Done implements replica.Completer.
+func (w *producedWait) Done(err error) {
 	if err != nil {
 		w.result.BaseOffset, w.result.LogAppendTime = model.NoOffset, model.NoTimestamp
 		w.r.failProduce(w.result, w.r.afterAppend(err), nil)
@@ -355,22 +266,22 @@ func (w *producedWait) done(err error) {
 }
 
 // await keeps the request from being answered until partition i has reached a goal.
-func (op *produceOp) await(r *replica, ap appended, i int, until writeGoal) {
+func (op *produceOp) await(r *hosted, ap replica.Appended, i int, until replica.Goal) {
 	if op.waits == nil { // The replicas point into the list, so it has room for all remaining partitions and never moves.
 		op.waits = make([]producedWait, 0, len(op.results)-i)
 	}
-	op.waits = append(op.waits, producedWait{writeWait{r: r, until: until}, op, &op.results[i]})
+	op.waits = append(op.waits, producedWait{r: r, op: op, result: &op.results[i]})
 	w := &op.waits[len(op.waits)-1]
-	op.replicates = op.replicates || len(r.partitionState().ISR) > 1
+	op.replicates = op.replicates || len(r.State().ISR) > 1
 	op.pending.Add(1)
-	w.begin(ap.epoch, offsetWait{ap.end(), w})
+	r.Await(&w.wait, ap.Epoch, ap.End(), until, w)
 }
 
 // afterAppend translates a loss of leadership after the records were appended. Some clients take NOT_LEADER_OR_FOLLOWER as proof that nothing
 // was written and reuse the sequence numbers. The next leader may have the records, and would then drop the new ones as duplicates.
-func (r *replica) afterAppend(err error) error {
+func (r *hosted) afterAppend(err error) error {
 	if errors.Is(err, kerr.NotLeaderForPartition) {
-		return fmt.Errorf("%s: the leader changed after the append, and the next one may have the records: %w", r.tp, kerr.NotEnoughReplicasAfterAppend)
+		return fmt.Errorf("%s: the leader changed after the append, and the next one may have the records: %w", r.Name, kerr.NotEnoughReplicasAfterAppend)
 	}
 	return err
 }
@@ -392,7 +303,7 @@ func (op *produceOp) startWaiting(ctx context.Context, timeout time.Duration) {
 // expire gives up on what still waits. The records stay in the log, as in Kafka.
 func (op *produceOp) expire() {
 	for i := range op.waits {
-		op.waits[i].expire()
+		op.waits[i].r.Expire(&op.waits[i].wait)
 	}
 }
 

@@ -113,11 +113,11 @@ func (b *Broker) recountLoop(ctx context.Context) {
 	}
 }
 
-func (l *producerLimit) recount(replicas iter.Seq[*replica], logger *zap.Logger) {
+func (l *producerLimit) recount(replicas iter.Seq[*hosted], logger *zap.Logger) {
 	var total, most, logs int
-	var fullest *replica
+	var fullest *hosted
 	for r := range replicas {
-		log := r.log()
+		log := r.Log()
 		if log == nil {
 			continue
 		}
@@ -131,11 +131,11 @@ func (l *producerLimit) recount(replicas iter.Seq[*replica], logger *zap.Logger)
 	l.count.Store(int64(total))
 	l.logs.Store(int64(logs))
 	if fullest != nil {
-		l.fullest.Store(fullest.tp.String())
+		l.fullest.Store(fullest.Name.String())
 	}
 	if l.reached() && most >= ordinaryProducers {
 		logger.Warn("partitions with many producer ids refuse new producers (producer.id.max.count)",
-			zap.Int("producer_ids", total), zap.Stringer("fullest", fullest.tp), zap.Int("in_fullest", most))
+			zap.Int("producer_ids", total), zap.Stringer("fullest", fullest.Name), zap.Int("in_fullest", most))
 	}
 }
 

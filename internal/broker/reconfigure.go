@@ -58,7 +58,7 @@ func (b *Broker) topicConfig(img *metadata.Image, topic string) (*config.Topic, 
 	return cfg, err
 }
 
-// withoutDefaultLocalRetention keeps a log on the disk unless the topic itself has a limit. See tierDownload.keepsWholeLog.
+// withoutDefaultLocalRetention keeps a log on the disk unless the topic itself has a limit. See keepsWholeLog in package tiered.
 func withoutDefaultLocalRetention(cfg *config.Topic, own map[string]string) *config.Topic {
 	if own["local.retention.ms"] != "" || own["local.retention.bytes"] != "" {
 		return cfg
@@ -124,36 +124,26 @@ func (b *Broker) raiseMinInSync(h *hostedTopic, img *metadata.Image) {
 		return // configure logs it
 	}
 	for _, r := range h.all() {
-		if r == nil || r.log() == nil {
+		if r == nil || r.Log() == nil {
 			continue
 		}
-		r.setConfig(cfg) // a new leader reads the value from here
-		r.insync.Lock()
-		if l := r.insync.leader; l != nil {
-			l.RaiseMinInSync(cfg.MinInsyncReplicas)
-		}
-		r.insync.Unlock()
+		r.SetConfig(cfg) // a new leader reads the value from here
+		r.RaiseMinInSync(cfg.MinInsyncReplicas)
 	}
 }
 
-func (b *Broker) configure(topic string, rs []*replica, img *metadata.Image) {
+func (b *Broker) configure(topic string, rs []*hosted, img *metadata.Image) {
 	cfg, err := b.topicConfig(img, topic)
 	if err != nil {
 		b.log.Error("settings of the topic cannot be read; the former ones stay in force", zap.String("topic", topic), zap.Error(err))
 		return
 	}
 	for _, r := range rs {
-		if r != nil && r.log() != nil {
-			r.setConfig(cfg)
-			r.setMinInSync(cfg.MinInsyncReplicas)
-			r.wakeTier()
+		if r != nil && r.Log() != nil {
+			r.SetConfig(cfg)
+			r.SetMinInSync(cfg.MinInsyncReplicas)
+			r.tier.Wake()
 			r.compaction.Check() // the topic may be compacted from now on
 		}
 	}
-}
-
-func (r *replica) setConfig(cfg *config.Topic) {
-	r.role.RLock()
-	defer r.role.RUnlock()
-	r.stored.SetConfig(cfg)
 }

@@ -18,7 +18,7 @@ func TestCordonedDirectoryGetsNoReplicas(t *testing.T) {
 		c.setBroker("1", "cordoned.log.dirs", "more")
 		for _, topic := range []string{"a", "b", "c"} {
 			c.createTopic(topic, []int32{1})
-			require.Equal(t, "data", n.replica(topic).stored.Dir().Path())
+			require.Equal(t, "data", n.replica(topic).Stored.Dir().Path())
 		}
 		dirs := n.b.LogDirs(nil)
 		require.Equal(t, []bool{false, true}, []bool{dirs[0].Cordoned, dirs[1].Cordoned})
@@ -28,7 +28,7 @@ func TestCordonedDirectoryGetsNoReplicas(t *testing.T) {
 		n.awaitMove(second[0], "data")
 		c.setBroker("1", "cordoned.log.dirs", "")
 		c.createTopic("d", []int32{1})
-		require.Equal(t, "more", n.replica("d").stored.Dir().Path())
+		require.Equal(t, "more", n.replica("d").Stored.Dir().Path())
 	})
 }
 
@@ -41,10 +41,10 @@ func TestProducerExpirationAppliesToOpenLogs(t *testing.T) {
 		n.inTransaction("t", 0, "k", "v")
 		n.endTransaction("t", true)
 		time.Sleep(3 * time.Second)
-		require.Len(t, n.replica("t").log().DescribeProducers(), 1)
+		require.Len(t, n.replica("t").Log().DescribeProducers(), 1)
 		c.setBrokers("producer.id.expiration.ms", "1000")
 		time.Sleep(time.Second)
-		require.Empty(t, n.replica("t").log().DescribeProducers())
+		require.Empty(t, n.replica("t").Log().DescribeProducers())
 	})
 }
 
@@ -94,13 +94,13 @@ func TestTopicsWithEqualOverridesAreParsedOnce(t *testing.T) {
 		}
 		c.createTopic("other", []int32{1}, "min.insync.replicas", "3")
 		n := c.nodes[1]
-		require.Same(t, n.replica("a").log().Config(), n.replica("b").log().Config())
-		require.EqualValues(t, 3, n.replica("other").log().Config().MinInsyncReplicas)
+		require.Same(t, n.replica("a").Log().Config(), n.replica("b").Log().Config())
+		require.EqualValues(t, 3, n.replica("other").Log().Config().MinInsyncReplicas)
 
 		c.setBrokers("log.retention.ms", "60000")
 		time.Sleep(time.Second)
 		for _, name := range []string{"a", "b", "other"} {
-			require.Equal(t, time.Minute, n.replica(name).log().Config().Retention, name)
+			require.Equal(t, time.Minute, n.replica(name).Log().Config().Retention, name)
 		}
 	})
 }

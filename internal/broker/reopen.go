@@ -9,8 +9,8 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/internal/broker/logstore"
+	"github.com/kbroker/kbroker/internal/broker/replica"
 )
 
 // A replica whose log went offline for lack of space or file descriptors is replaced by a new one on the same folder.
@@ -42,9 +42,9 @@ func (b *Broker) reopenLoop(ctx context.Context) {
 	}
 }
 
-func (b *Broker) reopenable() (rs []*replica) {
+func (b *Broker) reopenable() (rs []*hosted) {
 	for r := range b.replicas {
-		if r.stored.Reopenable() {
+		if r.Stored.Reopenable() {
 			rs = append(rs, r)
 		}
 	}
@@ -52,16 +52,17 @@ func (b *Broker) reopenable() (rs []*replica) {
 }
 
 // knownOffline reports whether the replica is still hosted, and the controller does not count on it.
-func (r *replica) knownOffline() bool {
-	r.role.RLock()
-	defer r.role.RUnlock()
-	self, p := r.b.o.NodeID, r.partitionState()
-	return !r.role.is(retired) && !r.role.leads() && (p.Directory(self) == model.LostDirectory || !slices.Contains(p.ISR, self))
+func (r *hosted) knownOffline() (known bool) {
+	r.Hold(func(role replica.Role) {
+		self, p := r.b.o.NodeID, r.State()
+		known = role.Kind != replica.Retired && !role.Kind.Leads() && (p.Directory(self) == model.LostDirectory || !slices.Contains(p.ISR, self))
+	})
+	return known
 }
 
 // reopen replaces the replicas whose logs can be opened again. The caller holds Broker.applying.
-func (b *Broker) reopen(ctx context.Context, rs []*replica) {
-	if rs = slices.DeleteFunc(rs, func(r *replica) bool { return !r.knownOffline() }); len(rs) == 0 {
+func (b *Broker) reopen(ctx context.Context, rs []*hosted) {
+	if rs = slices.DeleteFunc(rs, func(r *hosted) bool { return !r.knownOffline() }); len(rs) == 0 {
 		return
 	}
 	old, successors := b.openSuccessors(ctx, rs)
@@ -70,7 +71,7 @@ func (b *Broker) reopen(ctx context.Context, rs []*replica) {
 	}
 	led := make([]bool, len(old)) // an election may have been under way
 	for i, r := range old {
-		led[i] = r.role.leads()
+		led[i] = r.Leads()
 		r.retire()
 	}
 	b.detach(old)
@@ -80,48 +81,45 @@ func (b *Broker) reopen(ctx context.Context, rs []*replica) {
 		if led[i] {
 			b.resignUnlessLeading(old[i])
 		}
-		if b.hosts(old[i].stored) {
+		if b.hosts(old[i].Stored) {
 			wanted = append(wanted, o)
 		} else {
 			o.r.retire()
-			b.work.unwanted.substitute(old[i].stored, b.detach([]*replica{o.r})[0])
+			b.work.unwanted.substitute(old[i].Stored, b.detach([]*hosted{o.r})[0])
 		}
 	}
 	b.host(wanted)
 	b.rareLog.Info("partitions that were offline on this broker have been tried again", zap.Int("count", len(wanted)))
 }
 
-// resignUnlessLeading tells the coordinator if a replica has lost its leadership after it was retired, which setRole does not notice.
-func (b *Broker) resignUnlessLeading(r *replica) {
-	if _, p := r.newestState(); p != unassigned && p.Leader != b.o.NodeID {
-		b.unannounced = append(b.unannounced, leadership{tp: r.tp, epoch: p.LeaderEpoch})
+// resignUnlessLeading tells the coordinator if a replica has lost its leadership after it was retired, which Replica.Apply does not notice.
+func (b *Broker) resignUnlessLeading(r *hosted) {
+	if _, p := r.NewestState(); p != replica.Unassigned && p.Leader != b.o.NodeID {
+		b.unannounced = append(b.unannounced, leadership{tp: r.Name, epoch: p.LeaderEpoch})
 	}
 }
 
 // openSuccessors returns the replicas whose folders have got a new log, and the owners of those logs.
-func (b *Broker) openSuccessors(ctx context.Context, rs []*replica) (old []*replica, successors []*opening) {
+func (b *Broker) openSuccessors(ctx context.Context, rs []*hosted) (old []*hosted, successors []*opening) {
 	img := b.newest.Load()
 	logs, specs, planned := make([]*logstore.Log, len(rs)), make([]logstore.Spec, len(rs)), make([]*opening, len(rs))
 	var plan *topicPlan
 	for i, r := range rs {
-		if t := img.TopicByID(r.stored.TopicID()); plan == nil || plan.topic != t {
+		if t := img.TopicByID(r.Stored.TopicID()); plan == nil || plan.topic != t {
 			plan = b.newTopicPlan(img, t)
 		}
-		logs[i], planned[i] = r.stored, &opening{r: newReplica(b, r.topic, r.tp.Partition), topicPlan: plan}
-		specs[i] = logstore.Spec{Name: r.tp, TopicID: plan.topic.ID, Incarnation: r.stored.Incarnation(), Owner: planned[i].r, Config: plan.config}
+		logs[i], planned[i] = r.Stored, &opening{r: newHosted(b, r.topic, r.Name.Partition), topicPlan: plan}
+		specs[i] = logstore.Spec{Name: r.Name, TopicID: plan.topic.ID, Incarnation: r.Stored.Incarnation(), Owner: planned[i].r, Config: plan.config}
 	}
 	b.onDisk(func() { logs = b.store.Reopen(ctx, logs, specs) })
 	for i, l := range logs {
 		if l != nil {
-			planned[i].r.stored = l
+			planned[i].r.Stored = l
 			old, successors = append(old, rs[i]), append(successors, planned[i])
 		}
 	}
 	return old, successors
 }
-
-// AdmitAppend implements replication.Admitter.
-func (r *replica) AdmitAppend(n int) error { return r.stored.Admit(logdir.Replicate, n) }
 
 // Shortages describes the logs and moves that wait for space, file descriptors or a slow disk.
 func (b *Broker) Shortages() []model.Problem {

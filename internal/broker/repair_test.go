@@ -20,7 +20,7 @@ import (
 
 // flip damages the batch at a position in the first segment of the topic "t".
 func (n *clusterNode) flip(pos int64) {
-	f, err := n.fs.Open(n.replica("t").log().Segments()[0].LogPath(), os.O_RDWR, 0)
+	f, err := n.fs.Open(n.replica("t").Log().Segments()[0].LogPath(), os.O_RDWR, 0)
 	require.NoError(n.c.t, err)
 	defer f.Close()
 	_, err = f.WriteAt([]byte("?"), pos)
@@ -140,7 +140,7 @@ func TestAFolderRemovedUnderARunningBrokerIsFetchedAgain(t *testing.T) {
 			c.settles("t")
 			require.Greater(t, c.partition("t").Incarnation(id), before)
 			require.Equal(t, []string{"t-0"}, n.folders("t-0"))
-			require.EqualValues(t, 1, n.replica("t").log().LogEndOffset())
+			require.EqualValues(t, 1, n.replica("t").Log().LogEndOffset())
 		})
 	}
 }

@@ -31,7 +31,7 @@ func (c *cluster) withCompactedReplica(id int32, replicas ...int32) *clusterNode
 
 // flipText damages a text in the first segment of the topic t.
 func (n *clusterNode) flipText(text string) {
-	data, err := vfs.ReadFile(n.fs, n.replica("t").log().Segments()[0].LogPath())
+	data, err := vfs.ReadFile(n.fs, n.replica("t").Log().Segments()[0].LogPath())
 	require.NoError(n.c.t, err)
 	n.flip(int64(bytes.Index(data, []byte(text))))
 }
@@ -80,7 +80,7 @@ func TestALeaderThatWaitsForASlowSourceLetsItLead(t *testing.T) {
 		require.True(t, scrubbed.Done, "the command decides how long it waits")
 		require.Contains(t, scrubbed.Findings[0].Obstacle, "it first compacts up to offset 4")
 		time.Sleep(10 * time.Minute)
-		require.Empty(t, n.replica("t").log().Damage())
+		require.Empty(t, n.replica("t").Log().Damage())
 		require.False(t, n.holds("t", "secret"))
 	})
 }

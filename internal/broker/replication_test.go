@@ -13,11 +13,11 @@ import (
 )
 
 // content is everything that a replica's log holds.
-func content(t testing.TB, r *replica) []byte {
+func content(t testing.TB, r *hosted) []byte {
 	t.Helper()
 	var all []byte
-	for at := r.log().LogStartOffset(); at < r.log().LogEndOffset(); {
-		data, next, err := r.log().ReadVerified(at, r.log().LogEndOffset(), 1<<20)
+	for at := r.Log().LogStartOffset(); at < r.Log().LogEndOffset(); {
+		data, next, err := r.Log().ReadVerified(at, r.Log().LogEndOffset(), 1<<20)
 		require.NoError(t, err)
 		at = next
 		require.NotEmpty(t, data)
@@ -32,7 +32,7 @@ func (c *cluster) requireEqualLogs(topic string, ids ...int32) {
 	first := c.nodes[ids[0]].replica(topic)
 	for _, id := range ids[1:] {
 		r := c.nodes[id].replica(topic)
-		require.Equal(c.t, first.log().Offsets(), r.log().Offsets(), "replica of %d", id)
+		require.Equal(c.t, first.Log().Offsets(), r.Log().Offsets(), "replica of %d", id)
 		require.Equal(c.t, content(c.t, first), content(c.t, r), "replica of %d", id)
 	}
 }
@@ -57,12 +57,12 @@ func TestAcknowledgedByAllIsOnAllReplicas(t *testing.T) {
 			require.EqualValues(t, i, got.offset)
 			require.Zero(t, time.Since(begin), "an append waits for fetches, not for timers")
 			for id := int32(2); id <= 3; id++ {
-				require.Equal(t, got.offset+1, c.nodes[id].replica("t").log().LogEndOffset())
+				require.Equal(t, got.offset+1, c.nodes[id].replica("t").Log().LogEndOffset())
 			}
 		}
 		time.Sleep(time.Second) // the followers hear of the last high watermark with their next answer
 		c.requireEqualLogs("t", 1, 2, 3)
-		require.EqualValues(t, 20, c.nodes[3].replica("t").log().HighWatermark())
+		require.EqualValues(t, 20, c.nodes[3].replica("t").Log().HighWatermark())
 	})
 }
 
@@ -73,12 +73,12 @@ func TestAcksOfOneDoesNotWait(t *testing.T) {
 		c.setCut(2, 1, true)
 		got := <-c.nodes[1].produce("t", "a", 1, time.Second)
 		require.NoError(t, got.err)
-		require.Zero(t, c.nodes[1].replica("t").log().HighWatermark(), "consumers do not see what only the leader has")
+		require.Zero(t, c.nodes[1].replica("t").Log().HighWatermark(), "consumers do not see what only the leader has")
 		got = <-c.nodes[1].produce("t", "b", -1, time.Second)
 		require.ErrorIs(t, got.err, kerr.RequestTimedOut)
 		c.setCut(2, 1, false)
 		c.nodes[1].must("t", "c")
-		require.EqualValues(t, 3, c.nodes[1].replica("t").log().HighWatermark())
+		require.EqualValues(t, 3, c.nodes[1].replica("t").Log().HighWatermark())
 	})
 }
 
@@ -99,7 +99,7 @@ func TestLateFollowerLeavesAndComesBack(t *testing.T) {
 		require.Equal(t, []int32{1}, c.partition("t").ISR)
 		got = <-c.nodes[1].produce("t", "d", -1, time.Minute)
 		require.ErrorIs(t, got.err, kerr.NotEnoughReplicas)
-		require.EqualValues(t, 2, c.nodes[1].replica("t").log().HighWatermark())
+		require.EqualValues(t, 2, c.nodes[1].replica("t").Log().HighWatermark())
 		got = <-c.nodes[1].produce("t", "e", 1, time.Minute)
 		require.NoError(t, got.err, "acks=1 is not held to the minimum")
 
@@ -110,7 +110,7 @@ func TestLateFollowerLeavesAndComesBack(t *testing.T) {
 		c.nodes[1].must("t", "f")
 		time.Sleep(time.Second)
 		c.requireEqualLogs("t", 1, 2, 3)
-		require.EqualValues(t, 5, c.nodes[1].replica("t").log().HighWatermark())
+		require.EqualValues(t, 5, c.nodes[1].replica("t").Log().HighWatermark())
 	})
 }
 
@@ -150,7 +150,7 @@ func TestOldLeaderTruncatesUnreplicatedRecords(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		require.Len(t, c.partition("t").ISR, 3)
 		c.requireEqualLogs("t", 1, 2, 3)
-		require.EqualValues(t, 3, c.nodes[1].replica("t").log().LogEndOffset())
+		require.EqualValues(t, 3, c.nodes[1].replica("t").Log().LogEndOffset())
 	})
 }
 

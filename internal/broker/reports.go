@@ -38,11 +38,11 @@ func (p *reports) init(b *Broker) {
 }
 
 // noteEarlyAck takes the lock only for a topic's first write after each heartbeat.
-func (p *reports) noteEarlyAck(r *replica) {
+func (p *reports) noteEarlyAck(r *hosted) {
 	if r.topic.ackedEarly.Load() || r.topic.ackedEarly.Swap(true) {
 		return
 	}
-	id := r.stored.TopicID()
+	id := r.Stored.TopicID()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if _, listed := p.earlyAcks[id]; !listed {

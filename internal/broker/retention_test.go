@@ -19,11 +19,11 @@ func TestAFollowersOwnRetentionDeletesNothing(t *testing.T) {
 			c.nodes[1].must("t", largeValue)
 		}
 		time.Sleep(10 * time.Minute)
-		require.Zero(t, follower.replica("t").log().LogStartOffset())
+		require.Zero(t, follower.replica("t").Log().LogStartOffset())
 		c.nodes[1].must("t", "young")
 		follower.crowd()
 		time.Sleep(time.Minute)
-		require.Zero(t, follower.replica("t").log().LogStartOffset(), "on a full disk")
+		require.Zero(t, follower.replica("t").Log().LogStartOffset(), "on a full disk")
 	})
 }
 
@@ -37,13 +37,13 @@ func TestRetentionByTimeWaitsForTheLeadersClock(t *testing.T) {
 		c.nodes[1].must("small", "v")
 		time.Sleep(11 * time.Minute)
 		for _, n := range c.nodes {
-			require.Zero(t, n.replica("t").log().LogStartOffset())
-			require.Zero(t, n.replica("small").log().Size())
+			require.Zero(t, n.replica("t").Log().LogStartOffset())
+			require.Zero(t, n.replica("small").Log().Size())
 		}
 		c.nodes[1].wrongClock.Store(false)
 		time.Sleep(11 * time.Minute)
 		for _, n := range c.nodes {
-			require.Zero(t, n.replica("t").log().Size())
+			require.Zero(t, n.replica("t").Log().Size())
 		}
 	})
 }

@@ -12,7 +12,7 @@ import (
 // each segment, in descending order and from the newest one that was last written at or before the time of the query.
 func (q offsetQuery) segmentOffsets() (offsets []int64, err error) {
 	ts, limit := q.p.Timestamp, int(q.p.MaxOffsets)
-	start := q.r.log().LogStartOffset()
+	start := q.r.Log().LogStartOffset()
 	add := func(offset int64) {
 		offset = max(start, min(offset, q.upper))
 		if n := len(offsets); n < limit && (n == 0 || offset < offsets[n-1]) {
@@ -24,14 +24,14 @@ func (q offsetQuery) segmentOffsets() (offsets []int64, err error) {
 	} else if ts == latestOffset || ts >= time.Now().UnixMilli() {
 		add(q.upper)
 	}
-	for _, s := range slices.Backward(q.r.log().Segments()) {
+	for _, s := range slices.Backward(q.r.Log().Segments()) {
 		if len(offsets) >= limit {
 			break
 		}
 		if len(offsets) == 0 {
 			written, err := s.ModTime()
 			if err != nil { // the segment may just have been deleted; the client retries
-				return nil, fmt.Errorf("%s: %w: %w", q.r.tp, kerr.NotLeaderForPartition, err)
+				return nil, fmt.Errorf("%s: %w: %w", q.r.Name, kerr.NotLeaderForPartition, err)
 			}
 			if written.UnixMilli() > ts {
 				continue
@@ -39,10 +39,10 @@ func (q offsetQuery) segmentOffsets() (offsets []int64, err error) {
 		}
 		add(s.Base())
 	}
-	if len(offsets) >= limit || ts == earliestOffset || q.r.log().LocalStart() <= start {
+	if len(offsets) >= limit || ts == earliestOffset || q.r.Log().LocalStart() <= start {
 		return offsets, nil
 	}
-	m, err := q.tierManifest()
+	m, err := q.search().Manifest()
 	if m == nil {
 		return nil, err
 	}

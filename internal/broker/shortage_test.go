@@ -129,8 +129,8 @@ func outlastShortage(t *testing.T, rule faultfs.Rule) (struck bool) {
 		c.nodes[c.partition(topic).Leader].must(topic, "last")
 		b.acked[topic] = append(b.acked[topic], "last")
 	}
-	require.Equal(t, target, n.replica("moved").stored.Dir().Path())
-	require.EqualValues(t, 4, n.replica("trimmed").log().LogStartOffset())
+	require.Equal(t, target, n.replica("moved").Stored.Dir().Path())
+	require.EqualValues(t, 4, n.replica("trimmed").Log().LogStartOffset())
 	require.EqualValues(t, 2, n.cleanUpTo("compacted"))
 	var folders []string
 	for _, d := range n.b.o.Dirs {
@@ -195,7 +195,7 @@ func TestEveryRemedyFreesAFullDisk(t *testing.T) {
 		"retention.bytes":           func(c *cluster) { c.configure("big", "retention.bytes", "50000") },
 		"delete all records":        func(c *cluster) { require.NoError(c.t, c.nodes[1].deleteRecords("big", -1, time.Minute).Err) },
 		"delete most records": func(c *cluster) {
-			end := c.nodes[1].replica("big").log().LogEndOffset()
+			end := c.nodes[1].replica("big").Log().LogEndOffset()
 			require.NoError(c.t, c.nodes[1].deleteRecords("big", end-3, time.Minute).Err)
 		},
 		"delete the topic": func(c *cluster) { c.deleteTopic("big") },
@@ -250,7 +250,7 @@ func TestDeleteRecordsFreesAFullFollowerThatIsBehind(t *testing.T) {
 		}
 		require.Equal(t, []int32{1}, c.partition("big").ISR)
 		require.Greater(t, follower.free(), int64(smallVolume/8*6/8), "most of the reserve is left")
-		require.NoError(t, leader.deleteRecords("big", follower.replica("big").log().LogEndOffset()-2, 10*time.Second).Err)
+		require.NoError(t, leader.deleteRecords("big", follower.replica("big").Log().LogEndOffset()-2, 10*time.Second).Err)
 		c.settles("big")
 	})
 }
@@ -308,7 +308,7 @@ func TestCoordinatorsWriteWithinABoundWhileProducersAreRefused(t *testing.T) {
 		require.Greater(t, written, 400)
 		require.Greater(t, n.free(), int64(smallVolume/8/4))
 		c.settles(model.GroupMetadataTopic)
-		require.EqualValues(t, written, r.log().HighWatermark())
+		require.EqualValues(t, written, r.Log().HighWatermark())
 	})
 }
 
@@ -351,8 +351,8 @@ func TestATruncatedLogTakesNoRecordsUntilItsCheckpointsAreWritten(t *testing.T) 
 		r := n.replica("t")
 		n.b.store.Checkpoint()
 		full := n.faults.Add(faultfs.Rule{Ops: faultfs.OpCreate, Path: "recovery-point*", Err: syscall.EMFILE})
-		require.NoError(t, r.log().Truncate(2))
-		r.stored.BoundsChanged()
+		require.NoError(t, r.Log().Truncate(2))
+		r.Stored.BoundsChanged()
 		n.b.store.Checkpoint()
 		require.ErrorIs(t, r.AdmitAppend(1), kerr.KafkaStorageError)
 		full.Remove()
@@ -422,10 +422,10 @@ func TestARaisedOrRemovedThrottleOfAMoveActsAtOnce(t *testing.T) {
 			n.c.setBroker("1", key, "1")
 			require.NoError(t, n.move("t", "more"))
 			time.Sleep(10 * time.Second)
-			require.Equal(t, "data", n.replica("t").stored.Dir().Path())
+			require.Equal(t, "data", n.replica("t").Stored.Dir().Path())
 			n.c.setBroker("1", key, rate)
 			time.Sleep(time.Millisecond)
-			require.Equal(t, "more", n.replica("t").stored.Dir().Path())
+			require.Equal(t, "more", n.replica("t").Stored.Dir().Path())
 		})
 	}
 }

@@ -31,7 +31,7 @@ func TestStalledReadsAreBoundedAndHoldUpNoWrites(t *testing.T) {
 			c.createTopic("new", []int32{1, 2}, "flush.messages", "1")
 			large := strings.Repeat("x", 20_000) // No cache in memory takes it.
 			n.must("old", large)
-			_, err := n.replica("old").stored.Roll()
+			_, err := n.replica("old").Stored.Roll()
 			require.NoError(t, err)
 
 			stalling.Store(stage != "records")

@@ -33,7 +33,7 @@ func TestStopBeforeTheLogsAreOpenedChangesNothing(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, string(starts), string(after))
 		n.start()
-		require.EqualValues(t, 2, n.replica("t").log().LogStartOffset())
+		require.EqualValues(t, 2, n.replica("t").Log().LogStartOffset())
 
 		n.shutDown(false)
 		epoch := c.quorum.Image().Broker(1).Epoch

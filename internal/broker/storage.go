@@ -11,6 +11,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/removal"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
 	"github.com/kbroker/kbroker/internal/broker/logstore"
+	"github.com/kbroker/kbroker/internal/broker/replica"
 )
 
 // LogDirs implements DataPlane.
@@ -39,70 +40,53 @@ func (b *Broker) MoveReplica(tp model.TopicPartition, path string) error {
 		return fmt.Errorf("%w: %w", kerr.ReplicaNotAvailable, err)
 	}
 	if err == nil {
-		r.stored.Move(to)
+		r.Stored.Move(to)
 	}
 	return err
 }
 
 // SwapLog implements logstore.Owner.
-func (r *replica) SwapLog(swap func() error) error {
-	r.role.Lock()
-	err := logstore.ErrMoveCanceled
-	if !r.role.is(retired) {
-		err = swap()
-	}
-	if err == nil && r.role.leads() {
-		r.stored.HandleError(r.log().BecomeLeader(r.role.epoch))
-	}
-	r.role.Unlock()
+func (r *hosted) SwapLog(swap func() error) error {
+	err := r.Swap(swap)
 	if err == nil {
 		r.b.registration.ReportDirs(r)
 		r.b.follow(r) // fetch requests name the directory
-		r.wakeReaders(anything)
+		r.WakeReaders()
 	}
 	return err
 }
 
 // SegmentsChanged implements logstore.Owner.
-func (r *replica) SegmentsChanged() {
-	r.compaction.Check()
-	r.wakeTier()
-	r.wakeReaders(anything) // idle followers learn the new log start
-}
+func (r *hosted) SegmentsChanged() { r.Announce(replica.Maintained) }
 
-// RetentionAuthority implements logstore.Owner. A follower's clock or settings may be wrong without anybody noticing, and it would pass
-// its log start on to the intact replicas when it is elected.
-func (r *replica) RetentionAuthority() (by removal.Authority, now time.Time) {
+// RetentionAuthority implements logstore.Owner.
+func (r *hosted) RetentionAuthority() (by removal.Authority, now time.Time) {
 	now = r.b.o.RetentionTime()
-	if !r.role.is(leading) {
+	if !r.AppliesRetention() {
 		return removal.None(), now
 	}
-	by, t := removal.Retention(!now.IsZero()), r.tier.Load()
-	if t == nil {
-		return by, now
-	}
-	if _, limited := t.LogStartLimit(); limited {
-		return removal.None(), now
-	}
-	return t.ExtendRetention(by, now), now
+	return r.tier.RetentionAuthority(removal.Retention(!now.IsZero()), now), now
 }
 
 // LogFailed implements logstore.Owner.
-func (r *replica) LogFailed() { r.b.registration.ReportDirs(r) }
+func (r *hosted) LogFailed() { r.b.registration.ReportDirs(r) }
 
 // dirFailed stops the replicas of a failed directory and tells the controller, which elects other leaders.
 func (b *Broker) dirFailed(d *logdir.Dir) {
-	var failed []*replica
+	var failed []*hosted
 	for r := range b.replicas {
-		if r.stored.Dir() != d || r.log() == nil || r.log().Err() == nil {
+		if r.Stored.Dir() != d || r.Log() == nil || r.Log().Err() == nil {
 			continue
 		}
 		failed = append(failed, r)
-		r.failWaiters(r.log().Err())
-		if p := b.newest.Load().Partition(r.tp); p != nil && p.Directory(b.o.NodeID) != d.ID() {
+		r.FailWaiters(r.Log().Err())
+		if p := b.newest.Load().Partition(r.Name); p != nil && p.Directory(b.o.NodeID) != d.ID() {
 			b.registration.ReportDirs(r)
 		}
 	}
 	b.follow(failed...)
 	b.registration.DirFailed()
 }
+
+// FailDir takes a log directory offline until the next start. It ignores other directories.
+func (b *Broker) FailDir(d *logdir.Dir, cause error) { b.store.FailDir(d, cause) }

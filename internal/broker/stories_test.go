@@ -242,7 +242,7 @@ func (w *leaderStory) Show() string {
 		case n.running() == nil:
 			fmt.Fprintf(table, "%d\t-\tis down\n", id)
 		case id == p.Leader:
-			fmt.Fprintf(table, "%d leader\t%d\t%v, HW %d\n", id, n.durable("t"), w.recordsIn(content(w.t, n.replica("t"))), n.replica("t").log().HighWatermark())
+			fmt.Fprintf(table, "%d leader\t%d\t%v, HW %d\n", id, n.durable("t"), w.recordsIn(content(w.t, n.replica("t"))), n.replica("t").Log().HighWatermark())
 		default:
 			fmt.Fprintf(table, "%d\t%d\t%v\n", id, n.durable("t"), w.recordsIn(content(w.t, n.replica("t"))))
 		}

@@ -44,10 +44,10 @@ func TestWhatOnlyLooksLikeAFlushSettingSyncsNoTransaction(t *testing.T) {
 
 				require.NoError(t, leader.beginTransaction(func() {}, "output"))
 				leader.writeMarker("output", model.Marker{ProducerID: 7, Commit: true})
-				require.EqualValues(t, 2, leader.replica("output").log().Offsets().LastStable)
+				require.EqualValues(t, 2, leader.replica("output").Log().Offsets().LastStable)
 				c.requireDurable("output", 0)
 				for _, topic := range []string{model.GroupMetadataTopic, model.TransactionStateTopic} {
-					require.Equal(t, noFlush, flushLimitsOf(leader.replica(topic).log().Config()), topic)
+					require.Equal(t, noFlush, flushLimitsOf(leader.replica(topic).Log().Config()), topic)
 				}
 			})
 		})

@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"context"
 	"maps"
 	"math"
 	"sync/atomic"
@@ -12,6 +11,7 @@ import (
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/broker/replica"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/storage/journal"
 	"github.com/kbroker/kbroker/partition"
@@ -26,10 +26,7 @@ type flushLimits struct {
 var noFlush = flushLimits{math.MaxInt64, math.MaxInt64}
 
 func flushLimitsOf(c *config.Topic) flushLimits {
-	if c.Synced {
-		return flushLimits{1, c.FlushInterval}
-	}
-	return flushLimits{c.FlushMessages, c.FlushInterval}
+	return flushLimits{replica.RecordsPerSync(c), c.FlushInterval}
 }
 
 func (a flushLimits) stricter(b flushLimits) flushLimits {
@@ -184,8 +181,8 @@ func allBrokersSyncTransactions(img *metadata.Image) bool {
 func (b *Broker) syncEarlierTransactions() {
 	for _, h := range b.topics() {
 		for _, r := range h.all() {
-			if r != nil && r.log() != nil && r.SyncDue() {
-				r.stored.RequestSync()
+			if r != nil && r.Log() != nil && r.SyncDue() {
+				r.Stored.RequestSync()
 			}
 		}
 	}
@@ -202,69 +199,8 @@ func (p *syncPolicy) forCoordinator(topic string, cfg *config.Topic) *config.Top
 	return &own
 }
 
-// syncedEnd returns how far this copy counts: the log end, or the durable end if a sync is due. It reads the log end only once, because a
-// second read could include unsynced records.
-func (r *replica) syncedEnd() (end int64, due bool) {
-	log := r.log()
-	end = log.LogEndOffset()
-	limit, txnEnd := flushLimitsOf(log.Config()).messages, r.syncedTransactionsEnd()
-	if limit == math.MaxInt64 && txnEnd == 0 {
-		return end, false
-	}
-	if synced := log.Durability().End(); synced < end && (end-synced >= limit || synced < txnEnd) {
-		return synced, true
-	}
-	return end, false
-}
-
 // acksOneWaits reports whether a write with acks=1 is answered only after the sync that is due. As in Kafka, it is if flush.messages
 // asks for that sync. The syncs of the default delay only the commit.
 func acksOneWaits(log *partition.Partition) bool {
 	return log.LogEndOffset()-log.Durability().End() >= log.Config().FlushMessages
 }
-
-// syncedTransactionsEnd returns the offset up to which the log must be synced for the sake of transactions.
-func (r *replica) syncedTransactionsEnd() int64 {
-	if !r.b.syncs.transactions.Load() { // mutant: half-synced-transaction
-		return 0
-	}
-	return max(r.log().Durability().TransactionalEnd(), r.firstCopy.end.Load())
-}
-
-// flushAfterRoll has the sealed segment synced. If records were appended that need a sync, their writer asks for it at the end of its
-// request. That covers the roll too, and all partitions of the request can share it.
-func (r *replica) flushAfterRoll(appended bool) {
-	if !appended || !r.SyncDue() {
-		r.stored.RequestFlush()
-	}
-}
-
-// SyncDue implements replication.LogOwner. A leader asks it too.
-func (r *replica) SyncDue() bool {
-	_, due := r.syncedEnd()
-	return due
-}
-
-// syncMemory is how long a log that has opted out counts as synced after a transaction has made it sync. Its followers then fetch it
-// together with the synced topics, whose syncs delay it. A move back after every marker would interrupt both fetchers each time.
-const syncMemory = time.Minute
-
-// SyncsAppends implements replication.LogOwner.
-func (r *replica) SyncsAppends() bool {
-	if r.log().Config().SyncsByCount() {
-		return true
-	}
-	hasTransactions := r.b.syncs.transactions.Load() && r.log().Durability().TransactionalEnd() > 0
-	return hasTransactions && (r.SyncDue() || time.Since(time.Unix(r.transactionSyncedAt.Load(), 0)) < syncMemory)
-}
-
-// RequestSync implements replication.LogOwner.
-func (r *replica) RequestSync() {
-	if !r.log().Config().SyncsByCount() {
-		r.transactionSyncedAt.Store(time.Now().Unix())
-	}
-	r.stored.RequestSync()
-}
-
-// AwaitSync implements replication.LogOwner.
-func (r *replica) AwaitSync(ctx context.Context) error { return r.stored.AwaitSync(ctx, r.SyncDue) }

@@ -14,10 +14,9 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/storage/journal"
-	"github.com/kbroker/kbroker/replication"
 )
 
-func (n *clusterNode) durable(topic string) int64 { return n.replica(topic).log().Durability().End() }
+func (n *clusterNode) durable(topic string) int64 { return n.replica(topic).Log().Durability().End() }
 
 func TestCoordinatorsAndTransactionsSyncWhileSomeTopicDoes(t *testing.T) {
 	run(t, func(t *testing.T) {
@@ -26,7 +25,7 @@ func TestCoordinatorsAndTransactionsSyncWhileSomeTopicDoes(t *testing.T) {
 		c.createTopic(offsets, []int32{1, 2})
 		c.createTopic(model.SchemasTopic, []int32{1}, "flush.messages", "1")
 		c.createTopic("plain", []int32{1, 2})
-		limits := func() flushLimits { time.Sleep(time.Second); return flushLimitsOf(n.replica(offsets).log().Config()) }
+		limits := func() flushLimits { time.Sleep(time.Second); return flushLimitsOf(n.replica(offsets).Log().Config()) }
 		require.Equal(t, noFlush, limits())
 		c.createTopic("timed", []int32{2}, "flush.ms", "5000")
 		c.createTopic("synced", []int32{2}, "flush.messages", "1")
@@ -80,7 +79,7 @@ func TestWhateverSyncsACoordinatorSyncsEveryTransaction(t *testing.T) {
 				cause(c)
 				time.Sleep(time.Second)
 				c.requireDurable("earlier", 1)
-				require.EqualValues(t, 1, n.replica(model.TransactionStateTopic).log().Config().FlushMessages)
+				require.EqualValues(t, 1, n.replica(model.TransactionStateTopic).Log().Config().FlushMessages)
 				require.NoError(t, n.beginTransaction(func() {}, "later"))
 				require.EqualValues(t, 1, n.durable("later"))
 				n.writeMarker("later", model.Marker{ProducerID: 7, Commit: true})
@@ -122,8 +121,8 @@ func TestSyncMarkersAreWrittenOnlyAtTheirLevel(t *testing.T) {
 			time.Sleep(time.Second) // The follower is to get the marker by itself.
 			leader.writeMarker("plain", syncmarker.Marker())
 			c.requireDurable("plain", end)
-			require.Equal(t, end, leader.replica("plain").log().LogEndOffset())
-			require.Zero(t, leader.replica("plain").log().Offsets().LastStable, "the transaction stays open")
+			require.Equal(t, end, leader.replica("plain").Log().LogEndOffset())
+			require.Zero(t, leader.replica("plain").Log().Offsets().LastStable, "the transaction stays open")
 		})
 	}
 }
@@ -139,7 +138,7 @@ func TestANewReplicaSyncsOnceBeforeItJoinsAndDelaysNoOtherTopic(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		plain, synced := leader.produce("plain", "b", -1, time.Minute), leader.produce("t", "b", -1, time.Minute)
 		time.Sleep(time.Second)
-		answered, copied, isr := len(plain)+len(synced), follower.replica("moved").log().LogEndOffset(), c.partition("moved").ISR
+		answered, copied, isr := len(plain)+len(synced), follower.replica("moved").Log().LogEndOffset(), c.partition("moved").ISR
 		release()
 		require.Equal(t, 2, answered)
 		require.EqualValues(t, 2, copied)
@@ -183,22 +182,14 @@ func TestAReplicaThatRestartsInItsCopyOfACompactedLogStillSyncs(t *testing.T) {
 		c.configure("t", "internal.segment.bytes", "1000000")
 		c.stallCopiesAt(2)
 		c.startInTurn(2)
-		require.EqualValues(t, 2, c.nodes[2].replica("t").log().LogEndOffset())
-		require.EqualValues(t, 7, c.nodes[2].replica("t").log().GapsBelow())
+		require.EqualValues(t, 2, c.nodes[2].replica("t").Log().LogEndOffset())
+		require.EqualValues(t, 7, c.nodes[2].replica("t").Log().GapsBelow())
 		c.stopInTurn(2)
 		c.refused.Store(nil)
 		c.startInTurn(2)
 		c.settles("t")
 		require.EqualValues(t, 7, c.nodes[2].durable("t"))
 	})
-}
-
-func TestAVerificationDoesNotUseUpTheSyncOfANewReplica(t *testing.T) {
-	var c firstCopy
-	c.noteRole(&metadata.Partition{}, 1, true)
-	c.noteFetched(replication.LogChange{Bytes: 100}, 5)
-	c.noteFetched(replication.LogChange{Bytes: 100, LogEnd: true}, 9)
-	require.EqualValues(t, 9, c.end.Load())
 }
 
 func TestANewReplicaDoesNotSyncWithoutASyncedTopic(t *testing.T) {
@@ -274,7 +265,7 @@ func TestAFollowerAcknowledgesOnlyAfterItsSyncAndDelaysNoOtherTopic(t *testing.T
 			follower.faults = nil
 			time.Sleep(time.Minute)
 			follower.start()
-			require.EqualValues(t, 2, follower.replica("t").log().LogEndOffset())
+			require.EqualValues(t, 2, follower.replica("t").Log().LogEndOffset())
 		})
 	}
 }
@@ -298,7 +289,7 @@ func TestLostJournalsAreReportedUnlessAReplicaHasTheRecords(t *testing.T) {
 			time.Sleep(10 * time.Minute) // the preferred replica leads again
 			c.settles("t")
 			require.Equal(t, want, c.lossKinds())
-			require.EqualValues(t, 2-lost, c.nodes[1].replica("t").log().LogEndOffset())
+			require.EqualValues(t, 2-lost, c.nodes[1].replica("t").Log().LogEndOffset())
 		})
 	}
 }
@@ -320,6 +311,6 @@ func TestAnIntactReplicaIsElectedBeforeAnEqualOneWithALostJournal(t *testing.T) 
 		time.Sleep(10 * time.Minute)
 		c.settles("t")
 		require.Empty(t, c.lossKinds())
-		require.True(t, c.nodes[1].replica("t").role.leads())
+		require.True(t, c.nodes[1].replica("t").Leads())
 	})
 }

@@ -32,8 +32,8 @@ type throttledSides struct {
 }
 
 // throttledSides searches the lists once for each configuration, because every fetch asks for each of its partitions.
-func (r *replica) throttledSides() throttledSides {
-	cfg := r.log().Config()
+func (r *hosted) throttledSides() throttledSides {
+	cfg := r.Log().Config()
 	if len(cfg.LeaderThrottledReplicas)+len(cfg.FollowerThrottledReplicas) == 0 {
 		return throttledSides{}
 	}
@@ -41,8 +41,8 @@ func (r *replica) throttledSides() throttledSides {
 	if sides == nil || sides.config != cfg {
 		sides = &throttledSides{
 			config:   cfg,
-			leader:   listsReplica(cfg.LeaderThrottledReplicas, r.tp.Partition, r.b.o.NodeID),
-			follower: listsReplica(cfg.FollowerThrottledReplicas, r.tp.Partition, r.b.o.NodeID),
+			leader:   listsReplica(cfg.LeaderThrottledReplicas, r.Name.Partition, r.b.o.NodeID),
+			follower: listsReplica(cfg.FollowerThrottledReplicas, r.Name.Partition, r.b.o.NodeID),
 		}
 		r.throttled.Store(sides)
 	}
@@ -50,11 +50,11 @@ func (r *replica) throttledSides() throttledSides {
 }
 
 // throttlesLeader reports whether fetches from this replica count against the leader's rate.
-func (r *replica) throttlesLeader() bool { return r.throttledSides().leader }
+func (r *hosted) throttlesLeader() bool { return r.throttledSides().leader }
 
 // shouldThrottle reports whether the throttle withholds records from a follower.
-func (r *replica) shouldThrottle(follower int32) bool {
-	return r.b.throttles.leader.Delay(r.b.Config().Replication.LeaderRate, time.Now()) != 0 && r.outsideISR(follower)
+func (r *hosted) shouldThrottle(follower int32) bool {
+	return r.b.throttles.leader.Delay(r.b.Config().Replication.LeaderRate, time.Now()) != 0 && r.OutsideISR(follower)
 }
 
 // recordSent counts the bytes of throttled replicas in an answer to a follower.
@@ -68,17 +68,17 @@ func (b *Broker) recordSent(out []FetchedPartition) {
 	b.throttles.leader.Record(n, b.Config().Replication.LeaderRate, time.Now())
 }
 
-func (r *replica) throttlesFollower() bool { return r.throttledSides().follower }
+func (r *hosted) throttlesFollower() bool { return r.throttledSides().follower }
 
 // recordReceived counts fetched bytes if this replica is throttled.
-func (r *replica) recordReceived(bytes int) {
+func (r *hosted) recordReceived(bytes int) {
 	if bytes > 0 && r.throttlesFollower() {
 		r.b.throttles.follower.Record(bytes, r.b.Config().Replication.FollowerRate, time.Now())
 	}
 }
 
 // ThrottleDelay implements replication.Follower.
-func (r *replica) ThrottleDelay() time.Duration {
+func (r *hosted) ThrottleDelay() time.Duration {
 	if !r.throttlesFollower() {
 		return 0
 	}

@@ -37,9 +37,9 @@ type txnCheck struct {
 
 // explain returns the error for a refused append. If the log was replaced during the verification, as at the end of a move between
 // directories, the producer has done nothing wrong, and INVALID_TXN_STATE would be fatal to it.
-func (c *txnCheck) explain(err error, r *replica) error {
-	if errors.Is(err, kerr.InvalidTxnState) && c.log != nil && c.log != r.log() {
-		return fmt.Errorf("the log of %s was opened again while the transaction was looked up: %w", r.tp, kerr.NotEnoughReplicas)
+func (c *txnCheck) explain(err error, r *hosted) error {
+	if errors.Is(err, kerr.InvalidTxnState) && c.log != nil && c.log != r.Log() {
+		return fmt.Errorf("the log of %s was opened again while the transaction was looked up: %w", r.Name, kerr.NotEnoughReplicas)
 	}
 	return err
 }
@@ -101,15 +101,15 @@ func (b *Broker) beginsTransaction(req *ProduceRequest, i int, e *txnCheck) (tp 
 	}
 	r, err := b.produceTarget(req, p)
 	if err == nil {
-		err = r.checkLeaderEpoch(model.NoEpoch, true)
+		err = r.CheckLeaderEpoch(model.NoEpoch, true)
 	}
 	if err != nil {
 		e.err = err // the broker may lead by the time of the append, and the batch is not verified
 		return tp, sender, false
 	}
-	e.log = r.log()
+	e.log = r.Log()
 	e.Guard, needed, e.err = e.log.StartVerification(h.ProducerID, h.ProducerEpoch, h.BaseSequence, req.ImplicitAdd, time.Now())
-	return r.tp, coordinator.Producer{ID: h.ProducerID, Epoch: h.ProducerEpoch}, needed && e.err == nil
+	return r.Name, coordinator.Producer{ID: h.ProducerID, Epoch: h.ProducerEpoch}, needed && e.err == nil
 }
 
 // txnVerificationError translates a coordinator's error for a Produce response. Clients would not retry the coordinator's own codes there.

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/broker/replica"
+	"github.com/kbroker/kbroker/internal/broker/waitlist"
 	"github.com/kbroker/kbroker/partition"
 )
 
@@ -34,40 +36,41 @@ type Watch struct {
 
 	mu struct {
 		sync.Mutex
-		op     waiter    // the newest request
-		number uint64    // of that request, from 1
-		begun  time.Time // when that came
-		parked bool      // it waits to be woken
-		missed bool      // it is due, but it was not waiting or its wake-up is held back
-		heldBy *wakeups  // the last request that has held back a wake-up, until it releases that
-		moved  waitList[*Watched]
+		op     waiter           // the newest request
+		number uint64           // of that request, from 1
+		begun  time.Time        // when that came
+		parked bool             // it waits to be woken
+		missed bool             // it is due, but it was not waiting or its wake-up is held back
+		heldBy *replica.Wakeups // the last request that has held back a wake-up, until it releases that
+		moved  waitlist.List[*Watched]
 		// gained is the sum of Watched.gained. The request is woken when that reaches missing, which is positive.
 		gained, missing int64
 	}
 }
 
-// waiter is a *fetchOp and publisher a *replica. If a Watch named those types, each package that handles a FetchRequest would compile
+// waiter is a *fetchOp and publisher a *hosted. If a Watch named those types, each package that handles a FetchRequest would compile
 // the generic types of the whole broker again.
 type (
 	waiter interface {
-		wake()
+		replica.Waker
 		expire()
 	}
 	publisher interface {
-		unsubscribe(*Watched, partition.Isolation)
+		Unsubscribe(*replica.Subscription, partition.Isolation)
 	}
 )
 
 // Watched is a partition of a Watch. It must not be copied.
 type Watched struct {
 	watch *Watch
-	entry wait[*Watched] // in a list of the replica, guarded by replica.waits
+	// subscription is in a list of the replica, and is guarded by that.
+	subscription replica.Subscription
 
 	// Guarded by the Watch.
-	movedEntry wait[*Watched] // in the list of those that have moved
-	last       FetchPartition // what was last asked
-	request    uint64         // the number of the last request that it was part of; a pointer would keep that request in memory
-	lastFetch  time.Time      // see LastFetch
+	movedEntry waitlist.Entry[*Watched] // in the list of those that have moved
+	last       FetchPartition           // what was last asked
+	request    uint64                   // the number of the last request that it was part of; a pointer would keep that request in memory
+	lastFetch  time.Time                // see LastFetch
 	replica    publisher
 	seen       seen
 	gained     int64 // at most so many bytes have become readable since the last read; 0 unless it has moved
@@ -91,7 +94,7 @@ type seen struct {
 var unseen = seen{offset: model.NoOffset, next: partition.Position{Byte: -1}}
 
 // Add makes p a partition of the Watch.
-func (w *Watch) Add(p *Watched) { p.watch, p.entry.v, p.movedEntry.v = w, p, p }
+func (w *Watch) Add(p *Watched) { p.watch, p.subscription.Value, p.movedEntry.Value = w, p, p }
 
 // SetRequest stores what the session asks of the partition.
 func (p *Watched) SetRequest(asked *FetchPartition) {
@@ -119,13 +122,13 @@ func (w *Watch) Remove(p *Watched) {
 	r, bound := p.replica, p.bound
 	w.mu.Unlock()
 	if r != nil {
-		r.unsubscribe(p, bound)
+		r.Unsubscribe(&p.subscription, bound)
 	}
 }
 
 // clearMovedLocked takes a partition off the list of those that have moved.
 func (p *Watched) clearMovedLocked() {
-	p.watch.mu.moved.remove(&p.movedEntry)
+	p.watch.mu.moved.Remove(&p.movedEntry)
 	p.watch.mu.gained -= p.gained
 	p.gained = 0
 }
@@ -134,10 +137,10 @@ func (p *Watched) clearMovedLocked() {
 func (w *Watch) AppendMoved(out []FetchPartition) []FetchPartition {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	out = slices.Grow(out, w.mu.moved.len())
-	for e := w.mu.moved.head; e != nil; e = w.mu.moved.head {
-		e.v.clearMovedLocked()
-		out = append(out, e.v.last)
+	out = slices.Grow(out, w.mu.moved.Len())
+	for e := w.mu.moved.First(); e != nil; e = w.mu.moved.First() {
+		e.Value.clearMovedLocked()
+		out = append(out, e.Value.last)
 	}
 	return out
 }
@@ -187,8 +190,8 @@ func (w *Watch) drainMoved(op waiter, req *FetchRequest, results []FetchedPartit
 		return
 	}
 	w.mu.missed = false
-	for left := w.mu.moved.len(); left > 0; left-- {
-		p := w.mu.moved.head.v
+	for left := w.mu.moved.Len(); left > 0; left-- {
+		p := w.mu.moved.First().Value
 		p.clearMovedLocked()
 		if p.request != w.mu.number {
 			p.request, p.index = w.mu.number, int32(len(req.Partitions))
@@ -215,9 +218,9 @@ func (w *Watch) park(op waiter, missing int) bool {
 	return w.mu.parked
 }
 
-// notifyHighWatermark records a change that a follower learns with its next answer. That is due now only if the follower waits for
+// NotifyHighWatermark records a change that a follower learns with its next answer. That is due now only if the follower waits for
 // this high watermark. The caller must wake the result, unless it is nil.
-func (p *Watched) notifyHighWatermark(highWatermark int64, held *wakeups) waiter {
+func (p *Watched) NotifyHighWatermark(highWatermark int64, held *replica.Wakeups) replica.Waker {
 	p.watch.mu.Lock()
 	defer p.watch.mu.Unlock()
 	p.markMovedLocked()
@@ -228,34 +231,44 @@ func (p *Watched) notifyHighWatermark(highWatermark int64, held *wakeups) waiter
 }
 
 // dueLocked makes the newest request read again. The caller must wake the result, unless it is nil.
-func (w *Watch) dueLocked(held *wakeups) waiter {
+func (w *Watch) dueLocked(held *replica.Wakeups) replica.Waker {
 	if w.mu.parked && held == nil {
 		w.mu.parked = false
 		return w.mu.op
 	}
 	w.mu.missed = true
-	if w.mu.parked {
-		held.holdLocked(w)
+	if w.mu.parked && w.mu.heldBy != held {
+		w.mu.heldBy = held
+		held.Hold(w)
 	}
 	return nil
 }
 
-func (p *Watched) markMovedLocked() {
-	if !p.movedEntry.parked && !p.removed {
-		p.lastFetch = p.lastFetchLocked()
-		p.watch.mu.moved.push(&p.movedEntry)
+// WakeIfDue implements replica.Session.
+func (w *Watch) WakeIfDue(heldBy *replica.Wakeups) {
+	w.mu.Lock()
+	if w.mu.heldBy == heldBy {
+		w.mu.heldBy = nil
+	}
+	op, due := w.mu.op, w.mu.parked && w.mu.missed
+	if due {
+		w.mu.parked = false
+	}
+	w.mu.Unlock()
+	if due {
+		op.Wake()
 	}
 }
 
-// logEndState is the end of a log after a change that has only added records or raised its bounds.
-type logEndState struct {
-	offsets  partition.Offsets
-	position partition.Position
+func (p *Watched) markMovedLocked() {
+	if !p.movedEntry.Listed() && !p.removed {
+		p.lastFetch = p.lastFetchLocked()
+		p.watch.mu.moved.Push(&p.movedEntry)
+	}
 }
 
-// notify records a change. end is nil unless the change can be counted in bytes. due is set if the partition must be
-// read again. The caller must wake op, unless it is nil.
-func (p *Watched) notify(end *logEndState, held *wakeups) (op waiter, due bool) {
+// Notify implements replica.Reader.
+func (p *Watched) Notify(end replica.LogEnd, held *replica.Wakeups) (_ replica.Waker, mustRead bool) {
 	w := p.watch
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -263,7 +276,7 @@ func (p *Watched) notify(end *logEndState, held *wakeups) (op waiter, due bool) 
 	switch {
 	case p.removed:
 		return nil, true
-	case end != nil && p.countLocked(end) && w.mu.gained < w.mu.missing:
+	case end.Known && p.countLocked(&end) && w.mu.gained < w.mu.missing:
 		return nil, false
 	}
 	return w.dueLocked(held), true
@@ -271,24 +284,24 @@ func (p *Watched) notify(end *logEndState, held *wakeups) (op waiter, due bool) 
 
 // countLocked updates the bytes that the partition has gained, or reports that only a read can tell. It counts up to the
 // log end, because the positions of the other bounds are not known without a read.
-func (p *Watched) countLocked(end *logEndState) bool {
-	readable := end.offsets.HighWatermark
+func (p *Watched) countLocked(end *replica.LogEnd) bool {
+	readable := end.Offsets.HighWatermark
 	switch p.bound {
 	case partition.LogEnd:
-		readable = end.offsets.LogEnd
+		readable = end.Offsets.LogEnd
 	case partition.LastStable:
-		readable = end.offsets.LastStable
+		readable = end.Offsets.LastStable
 	case partition.HighWatermark:
 	}
 	if readable <= p.seen.offset {
 		return true
 	}
 	next := p.seen.next
-	if next.Byte < 0 || next.Segment != end.position.Segment || next.Byte > end.position.Byte {
+	if next.Byte < 0 || next.Segment != end.Position.Segment || next.Byte > end.Position.Byte {
 		return false
 	}
 	if !p.full {
-		gained := end.position.Byte - next.Byte
+		gained := end.Position.Byte - next.Byte
 		p.watch.mu.gained += gained - p.gained
 		p.gained = gained
 	}
@@ -303,7 +316,7 @@ func (p *Watched) LastFetch() time.Time {
 }
 
 func (p *Watched) lastFetchLocked() time.Time {
-	if p.movedEntry.parked || p.removed || p.request == p.watch.mu.number {
+	if p.movedEntry.Listed() || p.removed || p.request == p.watch.mu.number {
 		return p.lastFetch
 	}
 	return p.watch.mu.begun
@@ -311,7 +324,7 @@ func (p *Watched) lastFetchLocked() time.Time {
 
 // subscribe adds a partition to its replica's list. It must precede the read (broker.W1), and setSeen must follow that. It
 // returns where the last read has ended.
-func (op *fetchOp) subscribe(r *replica, p *Watched) (next partition.Position) {
+func (op *fetchOp) subscribe(r *hosted, p *Watched) (next partition.Position) {
 	b := op.bound()
 	p.watch.mu.Lock()
 	if p.watch.mu.op != op { // broker.W3
@@ -323,18 +336,14 @@ func (op *fetchOp) subscribe(r *replica, p *Watched) (next partition.Position) {
 	p.replica, p.bound, p.seen = r, b, unseen
 	p.watch.mu.Unlock()
 	if old != nil && (old != r || oldBound != b) {
-		old.unsubscribe(p, oldBound)
+		old.Unsubscribe(&p.subscription, oldBound)
 	}
-	r.waits.Lock()
-	if !p.entry.parked {
-		r.readers(b).push(&p.entry)
-	}
-	r.waits.Unlock()
+	r.Subscribe(&p.subscription, b)
 	return next
 }
 
 // setSeen stores where a read of the replica has ended.
-func (op *fetchOp) setSeen(r *replica, p *Watched, s seen, full bool) {
+func (op *fetchOp) setSeen(r *hosted, p *Watched, s seen, full bool) {
 	p.watch.mu.Lock()
 	if p.watch.mu.op == op {
 		p.seen, p.full = s, full
@@ -342,20 +351,6 @@ func (op *fetchOp) setSeen(r *replica, p *Watched, s seen, full bool) {
 	removed, bound := p.removed, p.bound
 	p.watch.mu.Unlock()
 	if removed { // Remove may have come before subscribe
-		r.unsubscribe(p, bound)
+		r.Unsubscribe(&p.subscription, bound)
 	}
-}
-
-// readers returns the list of fetches that wait for a bound.
-func (r *replica) readers(b partition.Isolation) *waitList[*Watched] {
-	if b == partition.LogEnd {
-		return &r.waits.tails
-	}
-	return &r.waits.reads
-}
-
-func (r *replica) unsubscribe(p *Watched, b partition.Isolation) {
-	r.waits.Lock()
-	r.readers(b).remove(&p.entry)
-	r.waits.Unlock()
 }

@@ -220,7 +220,7 @@ func TestFollowersAreNeverQuietBeforeTheyAreInSync(t *testing.T) {
 		n := c.nodes[1]
 		n.must("a", "x")
 		time.Sleep(time.Second)
-		incarnation := c.nodes[2].replica("a").stored.Incarnation()
+		incarnation := c.nodes[2].replica("a").Stored.Incarnation()
 		c.nodes[2].shutDown(true)
 		time.Sleep(time.Second)
 		require.Equal(t, []int32{1}, c.partition("a").ISR)
@@ -247,7 +247,7 @@ func TestFollowerStaysInSyncForOmittedPartitions(t *testing.T) {
 		c.setCut(2, 1, true)    // from now on the test fetches in its place
 		time.Sleep(time.Second) // a request that is under way would replace the test's session
 		w := n.watcher(asFollower, "a")
-		w.parts["a"].Offset, w.parts["a"].FollowerIncarnation = 1, c.nodes[2].replica("a").stored.Incarnation()
+		w.parts["a"].Offset, w.parts["a"].FollowerIncarnation = 1, c.nodes[2].replica("a").Stored.Incarnation()
 		w.settle()
 		for range 360 {
 			require.Empty(t, w.begin(10*time.Second)())
@@ -280,7 +280,7 @@ func TestSupersededFetchReceivesNoChanges(t *testing.T) {
 		w.watch.Remove(&w.parts["a"].place)
 		n.must("a", "y")
 		require.Empty(t, w.watch.AppendMoved(nil), "it was taken out")
-		require.True(t, n.replica("a").waits.reads.empty())
+		require.False(t, n.replica("a").HasWaitingConsumer())
 	})
 }
 

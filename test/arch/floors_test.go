@@ -106,6 +106,16 @@ func TestPackagesImportOnlyLowerFloors(t *testing.T) {
 	require.Empty(t, missing, "floors without a package: remove them from the table")
 }
 
+// The main path of a write can be read, and changed, without these features.
+func TestReplicaImportsNeitherTheTierNorCompaction(t *testing.T) {
+	packages := listPackages(t)
+	i := slices.IndexFunc(packages, func(p goPackage) bool { return p.ImportPath == modulePath+"internal/broker/replica" })
+	require.NotEqual(t, -1, i)
+	for _, imported := range packages[i].Imports {
+		require.NotRegexp(t, "/(tier|tiered|compaction|cleaner)(/|$)", imported)
+	}
+}
+
 // Shipping code must not carry test machinery: it would end up in the binary and in its start-up time.
 func TestBinaryCarriesNoTestCode(t *testing.T) {
 	cmd := exec.Command("go", "list", "-deps", "./cmd/kbroker")

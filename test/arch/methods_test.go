@@ -22,7 +22,6 @@ const (
 // largeTypes has the limits of the types that are larger. They only go down: a type that has reached its limit gives a responsibility,
 // together with its state, to another type.
 var largeTypes = map[string]int{
-	"internal/broker.replica":   160,
 	"internal/broker.Broker":    172,
 	"internal/tier.Partition":   158,
 	"partition/segment.Segment": 145,

@@ -37,13 +37,23 @@ var partitionOwners = map[string]string{
 
 // Go hides a field only from other packages. Without this check, each change of a log would again have to remember every flag and file.
 func TestEachPartOfAPartitionHasOneOwner(t *testing.T) {
+	require.Empty(t, trespasses(t, sourcesOf(t, "partition"), "Partition", partitionOwners))
+}
+
+func TestEachPartOfAReplicaHasOneOwner(t *testing.T) {
+	owners := map[string]string{"role": "role.go", "inSync": "insync.go", "waits": "waits.go"}
+	require.Empty(t, trespasses(t, sourcesOf(t, "internal/broker/replica"), "Replica", owners))
+}
+
+// sourcesOf returns the files of a package by their names, without its tests.
+func sourcesOf(t *testing.T, dir string) map[string]string {
 	sources := map[string]string{}
 	sourceFiles(t, func(name string, content []byte) {
-		if path.Dir(name) == "partition" && !strings.HasSuffix(name, "_test.go") {
+		if path.Dir(name) == dir && !strings.HasSuffix(name, "_test.go") {
 			sources[path.Base(name)] = string(content)
 		}
 	}, ".go")
-	require.Empty(t, trespasses(t, sources, "Partition", partitionOwners))
+	return sources
 }
 
 func TestOnlyTrespassesAgainstOwnersAreRefused(t *testing.T) {

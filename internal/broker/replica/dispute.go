@@ -1,4 +1,4 @@
-package broker
+package replica
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -16,7 +17,7 @@ import (
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
-// A dispute is a follower's claim to have committed records that its leader lacks (broker.B8).
+// A dispute is a follower's claim to have committed records that its leader lacks (replica.R6).
 
 // ruling is what a leader does about a dispute.
 type ruling int
@@ -56,53 +57,53 @@ func rule(img *metadata.Image, p *metadata.Partition, o partition.Offsets, req *
 // isAbandoned reports whether the metadata record an unclean election that has given up a replica's records. Apache Kafka's controllers
 // record one only until the ISR grows.
 func isAbandoned(img *metadata.Image, p *metadata.Partition, id int32) bool {
-	return p.Abandoned(id) || p.Recovering && !img.Policy().Incarnations
+	return p.Abandoned(id) || (p.Recovering && !img.Policy().Incarnations)
 }
 
 // Abandoned implements replication.LogOwner.
-func (r *replica) Abandoned() bool {
-	return isAbandoned(r.b.newest.Load(), r.partitionState(), r.b.o.NodeID)
+func (r *Replica) Abandoned() bool {
+	return isAbandoned(r.shared.Image(), r.State(), r.shared.NodeID)
 }
 
-// disputes settles the disputes of one leader.
-type disputes struct {
-	r *replica
-	// claims are those over which it has yielded, the newest first and one for each follower. They change under replica.role.
-	claims atomic.Pointer[[]claim]
-}
+// disputes has the claims over which a leader has yielded, the newest first and one for each follower. They change under the role's lock.
+type disputes struct{ claims atomic.Pointer[[]claim] }
 
-// yieldedIn returns the leader epoch of the last claim. The replica must have yielded.
-func (d *disputes) yieldedIn() int32 { return (*d.claims.Load())[0].leaderEpoch }
+// YieldedIn returns the leader epoch of the last claim. The replica must have yielded.
+func (r *Replica) YieldedIn() int32 { return (*r.disputes.claims.Load())[0].leaderEpoch }
 
-// settle returns nil if the follower may truncate.
-func (d *disputes) settle(req *private.CheckRequest) error {
-	img, p := d.r.b.newest.Load(), d.r.partitionState()
+// SettleDispute returns nil if the follower may truncate.
+func (r *Replica) SettleDispute(req *private.CheckRequest) error {
+	img, p := r.shared.Image(), r.State()
 	follower := img.Broker(req.Replica)
 	if follower == nil || p.Incarnation(req.Replica) != req.Incarnation || p.LeaderEpoch != req.LeaderEpoch {
-		return fmt.Errorf("%s: broker %d has other metadata than its leader: %w", d.r.tp, req.Replica, kerr.ReplicaNotAvailable)
+		return fmt.Errorf("%s: broker %d has other metadata than its leader: %w", r.Name, req.Replica, kerr.ReplicaNotAvailable)
 	}
 	reason := fmt.Sprintf("broker %d has committed records from offset %d on that the log of broker %d lacks",
-		req.Replica, req.Offset, d.r.b.o.NodeID)
-	refusal := fmt.Errorf("%s: %s: %w", d.r.tp, reason, kerr.CorruptMessage)
+		req.Replica, req.Offset, r.shared.NodeID)
+	refusal := fmt.Errorf("%s: %s: %w", r.Name, reason, kerr.CorruptMessage)
 	// An election would pass over a broker that is still starting, and choose this log again.
-	switch rule(img, p, d.r.log().Offsets(), req) {
+	switch rule(img, p, r.Log().Offsets(), req) {
 	case followerTruncates:
 	case leaderResigns:
-		d.r.resign(reason, func(p *metadata.Partition) bool { return follower.Eligible() && isElectable(p, req.Replica) })
+		r.Resign(reason, func(p *metadata.Partition) bool { return follower.Eligible() && isElectable(p, req.Replica) })
 		return refusal
 	case logsAreCompared:
-		if !follower.Eligible() || d.yield(claim{req.Replica, follower.Epoch, req.End, req.LeaderEpoch}, reason) {
+		if !follower.Eligible() || r.yield(claim{req.Replica, follower.Epoch, req.End, req.LeaderEpoch}, reason) {
 			return refusal
 		}
 	case followerWaits:
-		d.r.b.openDispute.Store(&openDispute{time.Now(), fmt.Sprintf("%s: %s; start one of the brokers %v, which can take over,"+
-			" or accept the loss by removing them from the partition with kbroker reassign", d.r.tp, reason, p.ELR)})
+		r.shared.openDispute.Store(&openDispute{time.Now(), fmt.Sprintf("%s: %s; start one of the brokers %v, which can take over,"+
+			" or accept the loss by removing them from the partition with kbroker reassign", r.Name, reason, p.ELR)})
 		return refusal
 	}
-	if !d.r.role.is(leading) { // it is giving way to another follower
+	if !r.Is(Leading) { // It is giving way to another follower.
 		return refusal
 	}
 	return nil
+}
+
+func isElectable(p *metadata.Partition, id int32) bool {
+	return slices.Contains(p.ISR, id) || slices.Contains(p.ELR, id)
 }
 
 // claim is a dispute over which a leader has yielded.
@@ -113,13 +114,13 @@ type claim struct {
 }
 
 // yield asks for a comparison of the logs. It returns false if this replica has already won one over the same claim.
-func (d *disputes) yield(c claim, reason string) bool {
+func (r *Replica) yield(c claim, reason string) bool {
 	// A comparison takes an epoch without a leader, and one for the winner.
 	const comparisonEpochs = 2
-	d.r.role.Lock()
-	defer d.r.role.Unlock()
+	r.role.Lock()
+	defer r.role.Unlock()
 	claims := []claim{c}
-	if earlier := d.claims.Load(); earlier != nil {
+	if earlier := r.disputes.claims.Load(); earlier != nil {
 		if slices.ContainsFunc(*earlier, func(e claim) bool {
 			return e.brokerEpoch == c.brokerEpoch && e.highWatermark == c.highWatermark && e.leaderEpoch+comparisonEpochs <= c.leaderEpoch
 		}) {
@@ -127,12 +128,12 @@ func (d *disputes) yield(c claim, reason string) bool {
 		}
 		claims = append(claims, slices.DeleteFunc(slices.Clone(*earlier), func(e claim) bool { return e.follower == c.follower })...)
 	}
-	if d.r.role.is(leading) && d.r.role.epoch == c.leaderEpoch {
-		d.claims.Store(&claims)
-		d.r.role.change(leading, yielding)
-		d.r.b.log.Error("this broker gives up the leadership of a partition, so that the most complete log is elected",
-			zap.Stringer("partition", d.r.tp), zap.String("reason", reason))
-		d.r.b.registration.ReportDirs(d.r)
+	if role := r.role.viewLocked(); role.Kind == Leading && role.Epoch == c.leaderEpoch {
+		r.disputes.claims.Store(&claims)
+		r.role.yieldLocked()
+		r.shared.Logger.Error("this broker gives up the leadership of a partition, so that the most complete log is elected",
+			zap.Stringer("partition", r.Name), zap.String("reason", reason))
+		r.host.Report()
 	}
 	return true
 }
@@ -144,10 +145,9 @@ type openDispute struct {
 }
 
 // DisputeProblems names a partition whose leader lacks committed records and has no successor yet, for kbroker health.
-func (b *Broker) DisputeProblems() []model.Problem {
+func (s *Shared) DisputeProblems(c *config.Replication) []model.Problem {
 	// The follower repeats its claim after each pause.
-	c := b.Config().Replication
-	if d := b.openDispute.Load(); d != nil && time.Since(d.at) < 3*(c.FetchBackoff+c.FetchWaitMax) {
+	if d := s.openDispute.Load(); d != nil && time.Since(d.at) < 3*(c.FetchBackoff+c.FetchWaitMax) {
 		return []model.Problem{{Code: "leader-lacks-records", Check: "partitions", Message: d.message}}
 	}
 	return nil

@@ -1,4 +1,4 @@
-package broker
+package replica
 
 import (
 	"testing"
@@ -15,31 +15,31 @@ import (
 // The replica is on broker 1, and has its role from leader epoch 5.
 func TestNextRole(t *testing.T) {
 	for name, c := range map[string]struct {
-		from, want                          roleKind
+		from, want                          Kind
 		leader, epoch                       int32
 		unclean, replace, shortened, tiered bool
 	}{
-		"a retired replica is elected":       {from: retired, leader: 1, epoch: 6, want: retired},
-		"a refilling replica is elected":     {from: refilling, leader: 1, epoch: 6, want: refilling},
-		"another broker is elected":          {from: leading, leader: 2, epoch: 6, want: following},
-		"a follower's log must be replaced":  {from: following, leader: 2, epoch: 5, replace: true, want: outdated},
-		"a leader's log is never replaced":   {from: outdated, leader: 1, epoch: 6, replace: true, want: leading},
-		"an unclean election without a tier": {from: following, leader: 1, epoch: 6, unclean: true, want: leading},
-		"a clean election with a tier":       {from: following, leader: 1, epoch: 6, tiered: true, want: leading},
-		"an unclean election with a tier":    {from: following, leader: 1, epoch: 6, unclean: true, tiered: true, want: recovering},
-		"a shortened log with a tier":        {from: following, leader: 1, epoch: 6, shortened: true, tiered: true, want: recovering},
-		"a leader goes on in the next epoch": {from: leading, leader: 1, epoch: 6, unclean: true, tiered: true, want: leading},
-		"a leader has missed an epoch":       {from: leading, leader: 1, epoch: 7, unclean: true, tiered: true, want: recovering},
-		"the tier is not checked yet":        {from: recovering, leader: 1, epoch: 6, tiered: true, want: recovering},
-		"the tier is checked":                {from: recovering, leader: 1, epoch: 5, want: leading},
-		"a resignation outlasts the epoch":   {from: resigning, leader: 1, epoch: 6, want: resigning},
-		"the comparison has not begun":       {from: yielding, leader: 1, epoch: 5, want: yielding},
-		"the comparison is won":              {from: yielding, leader: 1, epoch: 7, want: leading},
+		"a retired replica is elected":       {from: Retired, leader: 1, epoch: 6, want: Retired},
+		"a refilling replica is elected":     {from: Refilling, leader: 1, epoch: 6, want: Refilling},
+		"another broker is elected":          {from: Leading, leader: 2, epoch: 6, want: Following},
+		"a follower's log must be replaced":  {from: Following, leader: 2, epoch: 5, replace: true, want: Outdated},
+		"a leader's log is never replaced":   {from: Outdated, leader: 1, epoch: 6, replace: true, want: Leading},
+		"an unclean election without a tier": {from: Following, leader: 1, epoch: 6, unclean: true, want: Leading},
+		"a clean election with a tier":       {from: Following, leader: 1, epoch: 6, tiered: true, want: Leading},
+		"an unclean election with a tier":    {from: Following, leader: 1, epoch: 6, unclean: true, tiered: true, want: Recovering},
+		"a shortened log with a tier":        {from: Following, leader: 1, epoch: 6, shortened: true, tiered: true, want: Recovering},
+		"a leader goes on in the next epoch": {from: Leading, leader: 1, epoch: 6, unclean: true, tiered: true, want: Leading},
+		"a leader has missed an epoch":       {from: Leading, leader: 1, epoch: 7, unclean: true, tiered: true, want: Recovering},
+		"the tier is not checked yet":        {from: Recovering, leader: 1, epoch: 6, tiered: true, want: Recovering},
+		"the tier is checked":                {from: Recovering, leader: 1, epoch: 5, want: Leading},
+		"a resignation outlasts the epoch":   {from: Resigning, leader: 1, epoch: 6, want: Resigning},
+		"the comparison has not begun":       {from: Yielding, leader: 1, epoch: 5, want: Yielding},
+		"the comparison is won":              {from: Yielding, leader: 1, epoch: 7, want: Leading},
 	} {
 		r := &role{epoch: 5}
 		r.current.Store(int32(c.from))
 		p := &metadata.Partition{Leader: c.leader, LeaderEpoch: c.epoch, Recovering: c.unclean}
-		assert.Equal(t, c.want, r.next(1, p, c.replace, c.shortened, c.tiered), name)
+		assert.Equal(t, c.want, r.next(1, p, logCondition{c.replace, c.shortened, c.tiered}), name)
 		assert.True(t, r.change(c.from, c.want), name)
 	}
 }

@@ -1,4 +1,4 @@
-package broker
+package tiered
 
 import (
 	"errors"
@@ -13,36 +13,36 @@ import (
 // maxManifestWait is how long the readers of a disk wait for a manifest. Local records must be served without the store.
 const maxManifestWait = 2 * time.Second
 
-// diskFrom returns the offset from which consumers read the disk. Below it they read the tier, because the records have
+// DiskFrom returns the offset from which consumers read the disk. Below it they read the tier, because the records have
 // left the disk or are overdue for compaction there (T10).
-func (r *replica) diskFrom() int64 {
-	local, t := r.log().LocalStart(), r.tier.Load()
+func (r *Replica) DiskFrom() int64 {
+	local, t := r.core.Log().LocalStart(), r.Partition()
 	if t == nil {
 		return local
 	}
-	m, clean := t.Current(), max(r.stored.CompactedOffset(), local)
+	m, clean := t.Current(), max(r.core.Stored.CompactedOffset(), local)
 	if m == nil || m.Compaction.CleanUpTo <= clean {
 		return local
 	}
-	from, _ := m.Compaction.DiskServedFrom(clean, r.b.Config().Tier.Grace, time.Now())
+	from, _ := m.Compaction.DiskServedFrom(clean, r.s.config().Grace, time.Now())
 	if from > local && t.InConflict() {
 		return local
 	}
-	return max(local, min(from, r.log().HighWatermark()))
+	return max(local, min(from, r.core.Log().HighWatermark()))
 }
 
-// awaitsManifest reports whether a read has to wait, because the replica may not know how far the tier is compacted (T18).
+// AwaitsManifest reports whether a read has to wait, because the replica may not know how far the tier is compacted (T18).
 // A steady reader has the manifest reloaded early enough, and never waits.
-func (s coldSource) awaitsManifest(offset int64) bool {
-	log := s.r.log()
+func (s Source) AwaitsManifest(offset int64) bool {
+	log := s.r.core.Log()
 	if !log.Config().CleanupCompact || s.t.Writable() != nil || offset >= log.HighWatermark() {
 		return false
 	}
-	if _, err := s.r.b.cold.Manifest(s, 0); !errors.Is(err, reader.ErrPending) {
+	if _, err := s.r.s.Reader.Manifest(s, 0); !errors.Is(err, reader.ErrPending) {
 		return false
 	}
 	now, confirmed := time.Now(), s.t.Confirmed()
-	if now.Sub(confirmed) < s.r.b.Config().Tier.Grace {
+	if now.Sub(confirmed) < s.r.s.config().Grace {
 		return false
 	}
 	since := s.r.manifestAwaited.Load()

@@ -1,4 +1,4 @@
-package broker
+package tiered
 
 import (
 	"context"
@@ -23,31 +23,31 @@ const (
 
 // recall is the search for the batches of one producer.
 type recall struct {
-	r          *replica
+	r          *Replica
 	producerID int64
 }
 
-func (b *Broker) newRecalls() *loop.WorkQueue[recall] {
-	return loop.NewWorkQueue(&b.loops, loop.WorkOptions[recall]{
-		Name: "retries of tiered batches", Workers: func() int { return recallWorkers }, Run: b.recall,
+func (s *Service) newRecalls() *loop.WorkQueue[recall] {
+	return loop.NewWorkQueue(s.o.Loops, loop.WorkOptions[recall]{
+		Name: "retries of tiered batches", Workers: func() int { return recallWorkers }, Run: s.recall,
 	})
 }
 
-// recallIfAsked takes the error of an append.
-func (r *replica) recallIfAsked(err error) {
+// RecallIfAsked takes the error of an append.
+func (r *Replica) RecallIfAsked(err error) {
 	if asked, ok := errors.AsType[*partition.RecallError](err); ok {
-		r.b.recalls.Add(recall{r, asked.ProducerID})
+		r.s.recalls.Add(recall{r, asked.ProducerID})
 	}
 }
 
-func (b *Broker) recall(ctx context.Context, c recall) {
-	err := c.r.log().Recall(c.producerID, func(from int64) ([]byte, int64, error) {
+func (s *Service) recall(ctx context.Context, c recall) {
+	err := c.r.core.Log().Recall(c.producerID, func(from int64) ([]byte, int64, error) {
 		ctx, cancel := context.WithTimeout(ctx, recallTimeout)
 		defer cancel()
-		return c.r.readColdBatches(ctx, from, recallReadBytes)
+		return c.r.host.ReadBatches(ctx, from, recallReadBytes)
 	})
 	if err != nil && ctx.Err() == nil {
-		b.rareLog.Warn("a producer's retry cannot be compared with tiered storage yet", zap.Stringer("partition", c.r.tp),
+		s.o.RareLogger.Warn("a producer's retry cannot be compared with tiered storage yet", zap.Stringer("partition", c.r.core.Name),
 			zap.Int64("producer_id", c.producerID), zap.Error(err))
 	}
 }

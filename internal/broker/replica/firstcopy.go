@@ -1,4 +1,4 @@
-package broker
+package replica
 
 import (
 	"slices"
@@ -43,6 +43,7 @@ func (c *firstCopy) noteFetched(m replication.LogChange, logEnd int64) {
 }
 
 // AwaitsFirstSync implements replication.NewReplica.
-func (r *replica) AwaitsFirstSync() bool {
-	return r.firstCopy.running.Load() && r.log().Durability().End() < r.firstCopy.end.Load()
+func (r *Replica) AwaitsFirstSync() bool {
+	c := &r.syncs.firstCopy
+	return c.running.Load() && r.Log().Durability().End() < c.end.Load()
 }

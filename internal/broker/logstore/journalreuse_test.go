@@ -121,10 +121,10 @@ func TestAFileThatCannotBeReusedIsRemoved(t *testing.T) {
 
 // An earlier release can be started again until the upgrade is finished, and must replay what it finds.
 func TestTheFormatChangesWithTheNextFile(t *testing.T) {
-	withJournal(t, func(t *testing.T, f *fixture, l *Log) {
+	withJournal(t, func(t *testing.T, f *fixture, _ *Log) {
 		f = start(t, f.fs.KillClone())
 		f.EnableJournals(journal.Plain)
-		l = f.open(0)[0]
+		l := f.open(0)[0]
 		f.faults.SetHook(slowCheckpoints)
 		values := f.keepWriting(l, 2*journalFileAge)
 		require.NotContains(t, f.fs.String(), ".2.wal")

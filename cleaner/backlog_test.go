@@ -96,18 +96,16 @@ func TestSearchesReadOnlyTheirRange(t *testing.T) {
 	}
 	for _, c := range []struct {
 		from, to int64
-		found    bool
 		runs     []coord.Run
 		batches  int
 	}{
-		{-1, 3, true, []coord.Run{{End: 1, DueMs: 100}}, 2},
-		{1, 53, true, []coord.Run{{End: 53, DueMs: 200}}, 5},
-		{2, 3, false, nil, 1},
-		{3, 4, true, nil, 1},
-		{4, 51, false, nil, 1},
-		{54, 55, true, nil, 1},
+		{-1, 3, []coord.Run{{End: 1, DueMs: 100}}, 2},
+		{1, 53, []coord.Run{{End: 53, DueMs: 200}}, 5},
+		{2, 3, nil, 1},
+		{3, 4, nil, 1},
+		{4, 51, nil, 1},
+		{54, 55, nil, 1},
 	} {
-		require.Equal(t, c.found, must(HasTombstoneOrMarker(t.Context(), l, c.from, c.to, throttle)), "from %d", c.from)
 		read = 0
 		require.Equal(t, c.runs, must(TombstoneRuns(t.Context(), l, c.from, c.to, throttle)), "from %d", c.from)
 		require.Equal(t, c.batches, read, "from %d", c.from)

@@ -126,7 +126,7 @@ func TestSearchFailsIfTheLogChangesUnderIt(t *testing.T) {
 		func(l *lab) { require.NoError(t, l.log.Truncate(2)) },
 	} {
 		l := threeSegments(t)
-		_, err := cleaner.HasTombstoneOrMarker(t.Context(), l.log, 0, 1, func(context.Context, int) error {
+		_, err := cleaner.TombstoneRuns(t.Context(), l.log, 0, 1, func(context.Context, int) error {
 			change(l)
 			return nil
 		})

@@ -133,6 +133,18 @@ func (l *lab) mustPass(limits coord.Limits) cleaner.Result {
 	return r
 }
 
+// survey counts what the clean part retains, as a broker does after a restart.
+func (l *lab) survey() cleaner.Retained {
+	l.Helper()
+	a, err := cleaner.Assess(l.log, l.clean, l.now)
+	require.NoError(l, err)
+	s := l.settings()
+	s.ReadOnly = true
+	r, err := cleaner.Run(context.Background(), l.log, a, coord.Limits{}, l.now, s)
+	require.NoError(l, err)
+	return r.Retained
+}
+
 // view is the log's records as a read_committed consumer gets them.
 type view struct {
 	newest map[string]string // without deleted keys

@@ -40,10 +40,6 @@ type Settings struct {
 	// NoHorizons is for a broker whose clock may be wrong. The pass sets no delete horizon and removes no tombstone or marker for its
 	// age. Retained.LacksHorizons then tells whether a later pass has to set some.
 	NoHorizons bool
-	// KeepTombstonesUntil is the earliest delete horizon that the pass gives to a tombstone. It may be zero.
-	//
-	// Deprecated: Raise delete.retention.ms instead. No setting or request can shorten a horizon that is in the log.
-	KeepTombstonesUntil time.Time
 }
 
 // Result is what a pass has done.
@@ -113,17 +109,16 @@ func newRules(l Log, a Assessment, limits coord.Limits, now time.Time, s Setting
 		limits = coord.Limits{}
 	}
 	return rules{
-		config:              l.Config,
-		decision:            coord.Decision{Limits: limits, NowMs: now.UnixMilli()},
-		from:                a.From,
-		end:                 end,
-		uncleanable:         end,
-		lastOffset:          l.LastStableOffset() - 1,
-		deletedBelow:        s.DeletedBelow,
-		keepTransactional:   s.KeepTransactional,
-		noHorizons:          s.NoHorizons,
-		surveying:           s.ReadOnly,
-		minTombstoneDelayMs: s.KeepTombstonesUntil.Sub(now).Milliseconds(),
+		config:            l.Config,
+		decision:          coord.Decision{Limits: limits, NowMs: now.UnixMilli()},
+		from:              a.From,
+		end:               end,
+		uncleanable:       end,
+		lastOffset:        l.LastStableOffset() - 1,
+		deletedBelow:      s.DeletedBelow,
+		keepTransactional: s.KeepTransactional,
+		noHorizons:        s.NoHorizons,
+		surveying:         s.ReadOnly,
 	}
 }
 

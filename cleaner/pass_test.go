@@ -92,9 +92,7 @@ func TestSurveyCountsOnlyTheCleanPart(t *testing.T) {
 	l.putSegment("a", "b=1")
 	l.mustPass(coord.Limits{})
 	l.putSegment("c", "d")
-	retained, err := cleaner.Survey(l.log, l.clean)
-	require.NoError(t, err)
-	require.EqualValues(t, 1, retained.Tombstones)
+	require.EqualValues(t, 1, l.survey().Tombstones)
 }
 
 // cleaner.C4

@@ -31,8 +31,6 @@ type rules struct {
 	untimed bool
 	// noHorizons is set if the clock may be wrong, and surveying if the pass only counts. Neither leaves a new delete horizon in the log.
 	noHorizons, surveying bool
-	// minTombstoneDelayMs is the time until Settings.KeepTombstonesUntil. It may be negative.
-	minTombstoneDelayMs int64
 }
 
 // fate is what a pass does to a record.
@@ -166,10 +164,8 @@ func (r *rules) horizonAfterPass(b record.Batch) int64 {
 		return r.newHorizon(0)
 	case stamped:
 		return horizonMs
-	case b.IsControl():
-		return r.newHorizon(r.config().DeleteRetention.Milliseconds())
 	}
-	return r.newHorizon(max(r.config().DeleteRetention.Milliseconds(), r.minTombstoneDelayMs))
+	return r.newHorizon(r.config().DeleteRetention.Milliseconds())
 }
 
 func (r *rules) newHorizon(delayMs int64) int64 {

@@ -146,9 +146,6 @@ func TestWhatAPassLeavesOfABatch(t *testing.T) {
 			batchList{txnAt(0, "a=1")}, ruleChanges{abortedFrom(0, 3), func(c *rules) { c.from = 50 }}, ""},
 		"a key that equals that of a marker": {
 			batchList{plainAt(0, "\x00\x00\x00\x01=1"), markerAt(1)}, nil, "0:1, 1:1 marker until 1500"},
-		"KeepTombstonesUntil is not for markers": {
-			batchList{plainAt(0, "a"), markerAt(1)},
-			ruleChanges{func(c *rules) { c.minTombstoneDelayMs = 700 }}, "0:1 until 1700, 1:1 marker until 1500"},
 		"a tombstone is the last record": {
 			batchList{plainAt(5, "a")}, ruleChanges{func(c *rules) { c.lastOffset = 5 }}, "5:1 until 1500"},
 		"a tombstone beyond the end": {

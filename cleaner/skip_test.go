@@ -215,8 +215,7 @@ func TestSummariesAreRebuiltAndLeaveWithTheirSegments(t *testing.T) {
 	require.Len(t, l.summaries(), 3)
 	twin := l.withoutSummaries()
 	defer twin.log.Close()
-	_, err := cleaner.Survey(twin.log, twin.clean)
-	require.NoError(t, err)
+	twin.survey()
 	require.Len(t, twin.summaries(), 3)
 	require.Less(t, twin.mustPass(everybody).BytesRead, int64(20_000))
 

@@ -14,7 +14,11 @@ import (
 
 // Source is the replica that a Comparison reads, and the place for the values that it lacks.
 type Source interface {
-	Leader
+	// Read returns whole batches from an offset on, as the source has them now. It returns none only if none is left below the end of the
+	// comparison. The caller may keep them.
+	Read(ctx context.Context, from int64) ([]record.Batch, error)
+	// KeepUp is called often and may append to the follower's log.
+	KeepUp(ctx context.Context) error
 	// LogStart returns the source's log start, as last heard.
 	LogStart() int64
 	// SaveValues makes the records of some batches durable outside the log.

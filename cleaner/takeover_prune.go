@@ -5,49 +5,16 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/kbroker/kbroker/cleaner/coord"
 	"github.com/kbroker/kbroker/internal/storage/erasing"
 	"github.com/kbroker/kbroker/partition/segment"
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-// FollowerLog is a log that Prune can work on; *partition.Partition is one.
+// FollowerLog is a log that a Comparison can work on; *partition.Partition is one.
 type FollowerLog interface {
 	Log
 	Roll() (base int64, err error)
 }
-
-// Leader is the log that Prune compares with.
-type Leader interface {
-	// Read returns whole batches from an offset on, as the leader has them now. It returns none only if none is left below the end of the
-	// comparison. The caller may keep them.
-	Read(ctx context.Context, from int64) ([]record.Batch, error)
-	// KeepUp is called often and may append to the follower's log.
-	KeepUp(ctx context.Context) error
-}
-
-// Gaps locates the gaps that a follower has appended past: First and Last are its log ends before the first and the last one.
-type Gaps struct{ First, Last int64 }
-
-// Prune removes the data below gaps.Last that the leader no longer has, and corrects the index of aborted transactions (cleaner.C7). It returns
-// the number of records removed. Only leader.KeepUp may append meanwhile, and no pass may run. The caller must reload the log's producers.
-//
-// Prune saves no values and cannot be resumed. A Comparison does both.
-func Prune(ctx context.Context, l FollowerLog, leader Leader, gaps Gaps) (removed int64, err error) {
-	c := Comparison{Verification: coord.Verification{First: gaps.First, Due: true, GapsEnd: gaps.Last}}
-	for c.NextReading() {
-		if err := c.Read(ctx, l, unsaved{leader}); err != nil {
-			return c.RecordsRemoved, err
-		}
-	}
-	return c.RecordsRemoved, CorrectAborted(ctx, l, gaps.First)
-}
-
-// unsaved is a Source that does not keep what is removed.
-type unsaved struct{ Leader }
-
-func (unsaved) LogStart() int64                                  { return 0 }
-func (unsaved) SaveValues(context.Context, []record.Batch) error { return nil }
 
 // editor rewrites single segments of a follower's log. It borrows the writing and swapping of a sequential pass, but none of its rules.
 type editor struct {

@@ -102,8 +102,3 @@ func (c *Config) alterList(r kmsg.ConfigResourceType, current map[string]string,
 	}
 	return strings.Join(list, ","), nil
 }
-
-// NullTopicConfig is the error for a config without a value in CreateTopics.
-func NullTopicConfig(name string) error {
-	return invalidf("Null value not supported for topic configs: %s", name)
-}

@@ -219,9 +219,6 @@ func (s *store) run(request string) string {
 func (s *store) create(name string, configs []string) string {
 	overrides := map[string]string{}
 	for i := 0; i+1 < len(configs); i += 2 {
-		if configs[i+1] == "<null>" {
-			return answerOf(NullTopicConfig(configs[i]))
-		}
 		overrides[configs[i]] = configs[i+1]
 	}
 	if err := s.now.ValidateTopic(overrides); err != nil {

@@ -82,7 +82,6 @@ func TestTopicsThatAreRefused(t *testing.T) {
 		}
 	}
 	require.NoError(t, c.ValidateTopic(nil))
-	require.EqualError(t, NullTopicConfig("retention.ms"), "Null value not supported for topic configs: retention.ms")
 }
 
 func topicError(c *Config, overrides map[string]string) error {

@@ -2,7 +2,7 @@ package replication
 
 import "context"
 
-// Abilities is all that a fetcher can use of a replica beyond Follower. The broker's replicas have all of it.
+// Abilities is what a fetcher needs of a replica beyond the plain path of Follower.
 type Abilities interface {
 	LogOwner
 	Admitter
@@ -18,7 +18,7 @@ type Abilities interface {
 type LogOwner interface {
 	RunTruncation(fn func() error) error
 	RunTrim(fn func() error) error
-	// RunVerification takes the place of Verifiable.BeginRewrite and EndRewrite. It may end the context of fn.
+	// RunVerification waits until the log is neither compacted, moved nor verified. It may end the context of fn.
 	RunVerification(ctx context.Context, fn func(context.Context) error) error
 	// Abandoned reports whether an unclean election allows committed records to be deleted. Otherwise they are set aside.
 	Abandoned() bool

@@ -32,7 +32,7 @@
 //
 // The rest can be read as it is needed:
 //
-//	the interfaces         follower.go, abilities.go; partial.go is only for programs of earlier releases
+//	the interfaces         follower.go, abilities.go
 //	who fetches what       fetchers.go, changes.go; jobs.go for detached partitions; leader.go for other questions to the leader
 //	speed                  pace.go, lanes.go, window.go, deadline.go
 //	compacted topics       epochs.go

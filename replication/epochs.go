@@ -33,7 +33,7 @@ func (p *followed) lacksEpochs(a *answer) bool {
 			break
 		}
 		if b.BaseOffset() > next && b.LeaderEpoch() > last {
-			return !p.noOwner // The Peers of another program need not know the request.
+			return true
 		}
 		next, last = b.NextOffset(), b.LeaderEpoch()
 	}

@@ -36,10 +36,13 @@ type leader struct {
 	cuts       int // how often logs were said to be cut
 	// silent is the number of offset requests that get no answer.
 	silent int
+	// released counts how often the memory of an answer was freed.
+	released atomic.Int64
 }
 
 // follower is a replica that follows in leader epoch 0 for ever.
 type follower struct {
+	SoleUser
 	log *partition.Partition
 	// disk, if set, delays the sync of a log start above 0 until it is closed.
 	disk  chan struct{}
@@ -75,6 +78,7 @@ func (*follower) FetchFailed(error)                {}
 
 func (l *leader) Peer(int32) Peer { return l }
 func (*leader) Close()            {}
+func (l *leader) ReleaseAnswer()  { l.released.Add(1) }
 
 // Do implements Peer.
 func (l *leader) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
@@ -128,7 +132,7 @@ func following(t *testing.T, partitions int, fn func(l *leader)) {
 		require.NoError(t, err)
 		l := &leader{T: t, requests: make(chan *kmsg.FetchRequest), answers: make(chan *kmsg.FetchResponse)}
 		l.fetchers = New(Options{NodeID: 2, Epoch: func() int64 { return 5 }, Config: func() *config.Replication { return &cfg.Replication }, Peers: l,
-			Logger: zap.NewNop(), Truncated: func() { l.cuts++ }})
+			Link: func(int32) Link { return l }, Logger: zap.NewNop(), Truncated: func() { l.cuts++ }})
 		defer l.fetchers.Close()
 		fs, files := memfs.New(), segment.NewCache(100)
 		for i := range partitions {
@@ -148,7 +152,8 @@ func (l *leader) assignments(which ...int32) (out []Assignment) {
 	for i, f := range l.logs {
 		p := int32(i)
 		if len(which) == 0 || which[0] == p {
-			out = append(out, Assignment{Key: Key{Topic: topicID, Partition: p}, Name: model.TopicPartition{Topic: "t", Partition: p}, Leader: 1, Replica: f})
+			out = append(out, Assignment{Key: Key{Topic: topicID, Partition: p}, Name: model.TopicPartition{Topic: "t", Partition: p}, Leader: 1,
+				Replica: f, Abilities: f})
 		}
 	}
 	return out
@@ -394,18 +399,13 @@ func TestRecordsOfAnotherLeaderAreLeftOut(t *testing.T) {
 	})
 }
 
-// A Resize assigns the partitions again, with the abilities that were filled in for them.
-func TestFollowerWithoutAnOwnerGainsNoneInAResize(t *testing.T) {
+func TestFetcherWithoutPartitionsFreesItsLastAnswer(t *testing.T) {
 	following(t, 1, func(l *leader) {
-		l.start, l.end = 8, 9
-		l.hold(5)
-		l.logs[0].log.SetHighWatermark(5)
+		l.next()
+		before := l.released.Load()
+		l.fetchers.Change([]Key{{Topic: topicID}}, nil)
+		l.answer()
 		synctest.Wait()
-		l.fetchers.o.Config().Fetchers = 2
-		l.fetchers.Resize()
-		l.next()
-		l.answer(about(0, func(a *kmsg.FetchResponseTopicPartition) { a.ErrorCode = kerr.OffsetOutOfRange.Code }))
-		l.next()
-		require.EqualValues(t, 8, l.logs[0].log.LogStartOffset(), "only an owner asks the leader first")
+		require.Greater(t, l.released.Load(), before)
 	})
 }

@@ -47,7 +47,7 @@ type Options struct {
 	Config func() *config.Replication
 	Peers  Peers
 	Logger *zap.Logger
-	// Link returns a new connection for a fetcher, which keeps it while it is idle. If it is nil, those come from Peers too.
+	// Link returns a new connection for a fetcher, which keeps it while it is idle.
 	Link func(broker int32) Link
 	// Truncated is called after logs were truncated and before the next append, so that the owner can correct its saved recovery points. It
 	// may block.
@@ -108,7 +108,6 @@ func (p fetcherID) compare(q fetcherID) int {
 
 // New returns Fetchers without partitions.
 func New(o Options) *Fetchers {
-	o.complete()
 	f := &Fetchers{o: o, loops: loop.Group{Scheduler: o.Scheduler}}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
 	f.mu.fetchers, f.mu.assignments = map[fetcherID]*fetcher{}, map[Key]*Assignment{}
@@ -174,7 +173,6 @@ func (f *Fetchers) changeLocked(release []Key, follow []Assignment) {
 		f.releaseLocked(k, changes)
 	}
 	for _, a := range follow {
-		f.complete(&a)
 		if old := f.mu.assignments[a.Key]; old != nil && old.Leader == a.Leader {
 			// It stays with its fetcher. The leader epoch may be the same, and then nothing would stop two fetchers from using the log.
 			a.bulk, a.synced = old.bulk, old.synced

@@ -16,13 +16,11 @@ type Assignment struct {
 	Incarnation int64
 	Directory   model.UUID
 	Replica     Follower
-	// Abilities is usually the same replica. If it is nil, the fetcher uses those of its interfaces that Replica implements.
+	// Abilities is the same replica.
 	Abilities Abilities
-	// Resumable is nil unless the cluster came from Apache Kafka. A program may set Verifiable instead.
-	Resumable  Resumable
-	Verifiable Verifiable
+	// Resumable is nil unless the cluster came from Apache Kafka.
+	Resumable Resumable
 
-	noOwner      bool // the replica is no LogOwner; see partial.go
 	bulk, synced bool // the partition's lane
 }
 
@@ -34,8 +32,7 @@ type Follower interface {
 	// WhileFollowing runs fn on the log if the replica follows in the given leader epoch, and keeps the role fixed until fn returns.
 	// Otherwise it returns false. A replica with a closed log does not follow.
 	WhileFollowing(leaderEpoch int32, fn func(*partition.Partition)) bool
-	// LogChanged is called after a response has moved the log end, the high watermark or the log start. When it returns, the appended
-	// records must be as durable as the topic requires, unless the Follower is a LogOwner.
+	// LogChanged is called after a response has moved the log end, the high watermark or the log start.
 	LogChanged(LogChange)
 	// SyncLogStart makes the log start durable (replication.F6), and SavedLogStart returns the durable one without blocking.
 	SyncLogStart() error

@@ -37,7 +37,7 @@ func TestOnlyExtendedSessionsOmitIncarnationsAndGetHighWatermarks(t *testing.T) 
 			}
 			assign := func(incarnation int64) {
 				a := l.assignments()
-				a[0].Incarnation, a[0].Replica = incarnation, followerWithConsumers{l.logs[0]}
+				a[0].Incarnation, a[0].Abilities = incarnation, followerWithConsumers{l.logs[0]}
 				l.fetchers.Change(nil, a)
 				answer()
 			}

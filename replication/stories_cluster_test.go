@@ -304,7 +304,8 @@ func (b *broker) openEmptyLog() {
 func (b *broker) start() {
 	b.fetchers = replication.New(replication.Options{
 		NodeID: b.id, Epoch: func() int64 { return 1 }, Config: func() *config.Replication { return &b.c.config.Replication },
-		Peers: b, Logger: zap.NewNop(), Truncated: func() { b.c.note("%d cuts its log, which now ends at %d", b.id, b.log.LogEndOffset()) },
+		Peers: b, Link: replication.LinksOver(b), Logger: zap.NewNop(),
+		Truncated: func() { b.c.note("%d cuts its log, which now ends at %d", b.id, b.log.LogEndOffset()) },
 		CommittedTruncated: func(_ model.TopicPartition, from, to int64) {
 			b.c.note("%d reports the loss of the committed offsets %d to %d", b.id, from, to-1)
 		},
@@ -325,7 +326,8 @@ func (b *broker) assign() {
 	case b == c.leader:
 		b.fetchers.Change([]replication.Key{{}}, nil)
 	default:
-		b.fetchers.Change(nil, []replication.Assignment{{Leader: c.leader.id, LeaderEpoch: c.epoch, Incarnation: b.incarnation, Replica: b}})
+		b.fetchers.Change(nil, []replication.Assignment{{Leader: c.leader.id, LeaderEpoch: c.epoch, Incarnation: b.incarnation,
+			Replica: b, Abilities: replication.SoleUser{}}})
 	}
 }
 

@@ -17,20 +17,6 @@ import (
 // This file decides when that is needed. takeover_verify.go has the steps, takeover_source.go the requests, and takeover_resume.go the
 // stored state. The comparison itself is in the package cleaner.
 
-// Verifiable is the stored log of a follower in a cluster that came from Apache Kafka. Its methods must be safe for concurrent use.
-type Verifiable interface {
-	// TrustedFrom returns the fields From and Known of coord.Trust.
-	TrustedFrom() (offset int64, ok bool)
-	// UnverifiedFrom returns the log end before the first gap that is not verified yet. SetUnverifiedFrom changes it without blocking, and
-	// SyncUnverified makes it durable. That must be cheap if it has not changed.
-	UnverifiedFrom() (offset int64, ok bool)
-	SetUnverifiedFrom(offset int64, ok bool)
-	SyncUnverified() error
-	// BeginRewrite reserves the log until EndRewrite. It fails while the log is compacted, moved or verified.
-	BeginRewrite() bool
-	EndRewrite()
-}
-
 // hasGap reports whether compaction has removed a record between an offset and the end of these batches.
 func hasGap(batches []byte, from int64) bool {
 	for b, cut := range record.Split(batches) {

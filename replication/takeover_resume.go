@@ -13,10 +13,18 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-// Resumable is a Verifiable that keeps the work of a verification. With any other, an interruption undoes that work, and removed values
-// are not saved. Its methods are called between BeginRewrite and EndRewrite.
+// Resumable is what a follower in a cluster from Apache Kafka stores beside its log, so that a verification survives an interruption.
 type Resumable interface {
-	Verifiable
+	// TrustedFrom returns the fields From and Known of coord.Trust.
+	TrustedFrom() (offset int64, ok bool)
+	// UnverifiedFrom returns the log end before the first gap that is not verified yet. SetUnverifiedFrom changes it without blocking, and
+	// SyncUnverified makes it durable. That must be cheap if it has not changed.
+	UnverifiedFrom() (offset int64, ok bool)
+	SetUnverifiedFrom(offset int64, ok bool)
+	SyncUnverified() error
+
+	// The methods above must be safe for concurrent use. Those below are called only inside LogOwner.RunVerification.
+
 	// StoreVerification durably replaces the bytes that LoadVerification returns. Nil removes them. They must also be lost if another
 	// program changes the log.
 	StoreVerification([]byte) error

@@ -16,7 +16,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/cleaner"
 	"github.com/kbroker/kbroker/cleaner/coord"
 	"github.com/kbroker/kbroker/internal/base/kept"
 	"github.com/kbroker/kbroker/internal/base/model"
@@ -25,7 +24,6 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
-	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/protocol/record"
 )
@@ -281,41 +279,4 @@ func TestVerificationCopiesNothingThatTheNextLeaderMayLack(t *testing.T) {
 	kept, end := batchesBelow(batches, 2)
 	require.Equal(t, batches[:len(batches)/3*2], kept)
 	require.EqualValues(t, 2, end)
-}
-
-// localLeader is a cleaner.Leader without a network.
-type localLeader struct{ *hastyLeader }
-
-func (localLeader) KeepUp(context.Context) error { return nil }
-
-func (l localLeader) Read(_ context.Context, from int64) ([]record.Batch, error) {
-	read, err := l.log.Read(partition.ReadRequest{Offset: from, MinOneBatch: true, UpTo: partition.LogEnd})
-	require.NoError(l, err)
-	defer read.Release()
-	data, err := read.Records.ReadAll()
-	require.NoError(l, err)
-	return verifiedBatches(data, from)
-}
-
-func TestPruneAloneSettlesTheGaps(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := newHastyLeader(t, memfs.New())
-		l.missEverything()
-		log := l.follower.log
-		gaps := cleaner.Gaps{First: log.LogEndOffset()}
-		log.LimitGaps(l.log.HighWatermark())
-		for log.LogEndOffset() < l.log.LogEndOffset() {
-			batches, err := localLeader{l}.Read(t.Context(), log.LogEndOffset())
-			require.NoError(t, err)
-			if hasGap(batches[0], log.LogEndOffset()) {
-				gaps.Last = log.LogEndOffset()
-			}
-			_, err = log.AppendAsFollower(batches[0], 0)
-			require.NoError(t, err)
-		}
-		removed, err := cleaner.Prune(t.Context(), log, localLeader{l}, gaps)
-		require.NoError(t, err)
-		require.EqualValues(t, 3, removed)
-		require.Equal(t, l.committed(l.log), l.committed(log))
-	})
 }

@@ -28,7 +28,7 @@ func (v *verification) sourceLeads() bool { return v.Source.ID == v.p.Leader }
 // LogStart implements cleaner.Source.
 func (v *verification) LogStart() int64 { return v.sourceStart }
 
-// Read implements cleaner.Leader.
+// Read implements cleaner.Source.
 func (v *verification) Read(ctx context.Context, from int64) ([]record.Batch, error) {
 	for from = max(from, v.sourceStart); from < v.Below; from = v.sourceStart {
 		a, err := v.fetchAt(ctx, from, model.NoEpoch)

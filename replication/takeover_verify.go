@@ -290,7 +290,7 @@ func batchesBelow(batches []byte, offset int64) (kept []byte, end int64) {
 	}
 }
 
-// KeepUp implements cleaner.Leader.
+// KeepUp implements cleaner.Source.
 func (v *verification) KeepUp(ctx context.Context) error {
 	if time.Since(v.keptUp) < keepUpInterval {
 		return nil

@@ -37,7 +37,6 @@ import (
 type markedFollower struct {
 	follower
 	mark, durable atomic.Int64
-	rewriting     atomic.Bool
 	fs            vfs.FS
 	dir           *logdir.Dir // for saved values
 }
@@ -45,8 +44,6 @@ type markedFollower struct {
 func (*markedFollower) TrustedFrom() (int64, bool)      { return 0, false }
 func (f *markedFollower) UnverifiedFrom() (int64, bool) { n := f.mark.Load(); return n - 1, n > 0 }
 func (f *markedFollower) SyncUnverified() error         { f.durable.Store(f.mark.Load()); return nil }
-func (f *markedFollower) BeginRewrite() bool            { return !f.rewriting.Swap(true) }
-func (f *markedFollower) EndRewrite()                   { f.rewriting.Store(false) }
 func (f *markedFollower) SetUnverifiedFrom(offset int64, ok bool) {
 	if !ok {
 		offset = -1
@@ -174,10 +171,10 @@ func (l *hastyLeader) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, 
 func (l *hastyLeader) replicate(limit time.Duration) {
 	cfg := config.Default()
 	f := New(Options{NodeID: 2, Epoch: func() int64 { return 5 }, Config: func() *config.Replication { return &cfg.Replication }, Peers: l.peers,
-		Logger: zap.NewNop(), Truncated: func() {}})
+		Link: LinksOver(l.peers), Logger: zap.NewNop(), Truncated: func() {}})
 	defer f.Close()
 	f.Change(nil, []Assignment{{Key: Key{Topic: topicID}, Leader: l.leader, LeaderEpoch: l.epoch, Incarnation: l.incarnation,
-		Replica: l.follower, Verifiable: l.follower}})
+		Replica: l.follower, Abilities: l.follower, Resumable: l.follower}})
 	for start := time.Now(); time.Since(start) < limit && l.follower.log.HighWatermark() < l.log.LogEndOffset(); {
 		time.Sleep(time.Second + time.Microsecond)
 	}

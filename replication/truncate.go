@@ -148,7 +148,7 @@ func (f *fetcher) startOver(p *followed, l *partition.Partition, start, end int6
 	o := l.Offsets()
 	var by removal.Authority
 	switch {
-	case o.LogStart == o.HighWatermark || p.noOwner: // Nothing is committed, or nobody could set it aside.
+	case o.LogStart == o.HighWatermark: // Nothing is committed.
 		by = removal.LeaderStart(start)
 	case p.checks.askedStart >= o.LogEnd:
 		by = p.checks.startAuthority

@@ -15,7 +15,7 @@ func TestOnlyARoundTripThatLimitsACopyWidensItsRequests(t *testing.T) {
 	inSyncBeside := func(bytes int) func(*fetcher, *followed) {
 		return func(f *fetcher, p *followed) {
 			p.lag = steady
-			f.weigh(&followed{Assignment: &Assignment{Key: Key{Partition: 1}, Abilities: unable{}}, lag: steady}, bytes, bytes, time.Now())
+			f.weigh(&followed{Assignment: &Assignment{Key: Key{Partition: 1}, Abilities: SoleUser{}}, lag: steady}, bytes, bytes, time.Now())
 		}
 	}
 	for name, c := range map[string]struct {
@@ -39,14 +39,14 @@ func TestOnlyARoundTripThatLimitsACopyWidensItsRequests(t *testing.T) {
 			p.state, p.pausedUntil = paused, time.Now().Add(time.Second)
 		}},
 		"writes in the same lane": {wantMiB: fixed, during: func(f *fetcher, _ *followed) {
-			f.weigh(&followed{Assignment: &Assignment{Abilities: unable{}}, lag: steady}, 100, 100, time.Now())
+			f.weigh(&followed{Assignment: &Assignment{Abilities: SoleUser{}}, lag: steady}, 100, 100, time.Now())
 		}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			cfg, _, err := config.Load(config.Options{Overrides: c.settings})
 			require.NoError(t, err)
 			f := &fetcher{m: &Fetchers{o: Options{Config: func() *config.Replication { return &cfg.Replication }}}}
-			p := &followed{Assignment: &Assignment{Abilities: unable{}}, lag: behind}
+			p := &followed{Assignment: &Assignment{Abilities: SoleUser{}}, lag: behind}
 			var asked []int32
 			for range c.wantMiB {
 				size := f.fetchSize(p, &cfg.Replication)

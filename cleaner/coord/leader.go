@@ -168,14 +168,10 @@ type FollowerProgress struct {
 	Replica  int32
 	Reported bool
 	Progress
-	// Heard equals Reported.
-	//
-	// Deprecated: Use Reported.
-	Heard bool
 }
 
 func (f *follower) view() FollowerProgress {
-	return FollowerProgress{Replica: f.ID, Reported: f.heard, Progress: f.progress, Heard: f.heard}
+	return FollowerProgress{Replica: f.ID, Reported: f.heard, Progress: f.progress}
 }
 
 // Followers returns the leader's view of the other replicas. It is empty on a follower.

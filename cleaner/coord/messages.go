@@ -34,10 +34,6 @@ type Report struct {
 	// BrokerEpoch identifies the reporting process. The caller sets it. A follower need not store the limits, so a later process may
 	// know lower ones.
 	BrokerEpoch int64
-	// Life is the former name of BrokerEpoch, and only Machine.Heard reads it.
-	//
-	// Deprecated: Use BrokerEpoch.
-	Life int64
 	// Overdue is the offset after the follower's last overdue tombstone or marker, and Wanted the highest Request.Wanted that it knows.
 	Overdue, Wanted int64
 }

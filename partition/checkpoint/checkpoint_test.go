@@ -55,7 +55,7 @@ func TestOffsetsAreKafkasText(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "0\n8\n-1 0 1\n0 0 2\na.b_c-9 2147483647 9223372036854775807\norders 0 17\norders 1 4\norders 10 0\n"+
 		strings.Repeat("x", 249)+" 0 5\nété 0 3\n", string(text))
-	out, err := ReadOffsets(f, "d/file")
+	out, _, err := ReadChecked(f, "d/file")
 	require.NoError(t, err)
 	require.Equal(t, in.list(), out)
 
@@ -79,7 +79,7 @@ func TestReadIsAsLenientAsKafka(t *testing.T) {
 		"0\n1\na,b;c{}/\\\" 3 4\n": {tp("a,b;c{}/\\\"", 3): 4},
 	} {
 		put(t, f, "d/file", text)
-		got, err := ReadOffsets(f, "d/file")
+		got, _, err := ReadChecked(f, "d/file")
 		require.NoError(t, err, "%q", text)
 		require.Equal(t, want.list(), got, "%q", text)
 	}
@@ -105,11 +105,11 @@ func TestDamageNamesFileAndLine(t *testing.T) {
 		"0\n1\n\x00\x00\x00\x00 ": `line 3: "\x00\x00\x00\x00 " is not a topic, a partition and an offset`,
 	} {
 		put(t, f, "d/file", text)
-		_, err := ReadOffsets(f, "d/file")
+		_, _, err := ReadChecked(f, "d/file")
 		require.EqualError(t, err, "damaged checkpoint file d/file, "+want, "%q", text)
 		require.ErrorIs(t, err, ErrDamaged)
 	}
-	_, err := ReadOffsets(f, "d/none")
+	_, _, err := ReadChecked(f, "d/none")
 	require.ErrorIs(t, err, fs.ErrNotExist)
 	require.NotErrorIs(t, err, ErrDamaged)
 }
@@ -122,7 +122,7 @@ func TestWhatTheFormatCannotHoldIsRefused(t *testing.T) {
 	} {
 		require.ErrorContains(t, WriteOffsets(f, "d/file", bad.list()), "checkpoint file d/file: topic ", "%v", bad)
 	}
-	got, err := ReadOffsets(f, "d/file")
+	got, _, err := ReadChecked(f, "d/file")
 	require.NoError(t, err)
 	require.Equal(t, offsets{tp("t", 0): 1}.list(), got, "the file is untouched")
 }
@@ -179,7 +179,7 @@ func TestACrashLeavesOldOrNew(t *testing.T) {
 	require.NoError(t, WriteOffsets(base, "d/file", before))
 	check := func(allowed ...Offsets) {
 		for seed := range uint64(20) {
-			got, err := ReadOffsets(base.CrashClone(seed, 50), "d/file")
+			got, _, err := ReadChecked(base.CrashClone(seed, 50), "d/file")
 			require.NoError(t, err)
 			require.Contains(t, allowed, got)
 		}
@@ -199,7 +199,7 @@ func TestAFailedWriteKeepsTheOldFile(t *testing.T) {
 		rule := f.Add(faultfs.Rule{Ops: op, Err: syscall.ENOSPC, Partial: 2, Count: 1})
 		require.ErrorIs(t, WriteOffsets(f, "d/file", offsets{tp("t", 0): 2}.list()), syscall.ENOSPC, op.String())
 		require.Equal(t, 1, rule.Fired())
-		got, err := ReadOffsets(f, "d/file")
+		got, _, err := ReadChecked(f, "d/file")
 		require.NoError(t, err)
 		require.Equal(t, offsets{tp("t", 0): 1}.list(), got, op.String())
 		require.NoError(t, WriteOffsets(f, "d/file", offsets{tp("t", 0): 2}.list()), "what was left behind is no obstacle")

@@ -16,7 +16,7 @@ var checksumEntry = model.TopicPartition{Topic: "#crc32c"}
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// WriteChecked is WriteOffsets with a checksum, which ReadOffsets verifies. The file stays in Kafka's format.
+// WriteChecked is WriteOffsets with a checksum, which ReadChecked verifies. The file stays in Kafka's format.
 func WriteChecked(fsys vfs.FS, path string, offsets Offsets) error {
 	if offsets.Len() == 0 {
 		return WriteOffsets(fsys, path, offsets)

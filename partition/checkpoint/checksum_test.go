@@ -21,14 +21,14 @@ func TestNoFlippedBitChangesAnOffset(t *testing.T) {
 	text, err := vfs.ReadFile(fsys, path)
 	require.NoError(t, err)
 	require.Regexp(t, `^0\n4\n#crc32c 0 \d+\norders 0 11\norders 4 1702\npayments 1 7\n$`, string(text))
-	got, err := ReadOffsets(fsys, path)
+	got, _, err := ReadChecked(fsys, path)
 	require.NoError(t, err)
 	require.Equal(t, want, got)
 	for bit := range 8 * len(text) {
 		flipped := bytes.Clone(text)
 		flipped[bit/8] ^= 1 << (bit % 8)
 		require.NoError(t, vfs.WriteFile(fsys, path, flipped))
-		got, err := ReadOffsets(fsys, path)
+		got, _, err := ReadChecked(fsys, path)
 		if err != nil {
 			require.ErrorIs(t, err, ErrDamaged)
 			continue

@@ -19,14 +19,9 @@ import (
 // ErrDamaged marks a file that violates its format.
 var ErrDamaged = errors.New("damaged checkpoint file")
 
-// ReadOffsets reads a checkpoint of offsets. An empty file, which Kafka leaves in new directories, holds none; a missing
-// one is an fs.ErrNotExist. Damage is an ErrDamaged that names file and line.
-func ReadOffsets(fsys vfs.FS, path string) (Offsets, error) {
-	o, _, err := ReadChecked(fsys, path)
-	return o, err
-}
-
-// ReadChecked is ReadOffsets, and also reports whether the file has a checksum. Without one, damage may have gone unnoticed.
+// ReadChecked reads a checkpoint of offsets, and reports whether it has a checksum. Without one, damage may have gone unnoticed.
+// An empty file, which Kafka leaves in new directories, holds no offsets; a missing one is an fs.ErrNotExist. Damage is an
+// ErrDamaged that names file and line.
 func ReadChecked(fsys vfs.FS, path string) (o Offsets, checked bool, err error) {
 	text, err := vfs.ReadFile(fsys, path)
 	if err != nil {

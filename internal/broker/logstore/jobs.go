@@ -198,21 +198,3 @@ func wakeAll(list []*job) {
 		}
 	}
 }
-
-// BeginRewrite begins a Verification if that needs no wait. It is for replication.Verifiable, and everything else uses Do.
-func (l *Log) BeginRewrite() bool {
-	j := l.enter(context.Background(), Verification, nil, func() {})
-	began := j.mayRun()
-	if !began {
-		j.end()
-	}
-	return began
-}
-
-// EndRewrite ends a successful BeginRewrite.
-func (l *Log) EndRewrite() {
-	l.jobs.Lock()
-	j := l.jobs.firstLocked(Verification)
-	l.jobs.Unlock()
-	j.end()
-}

@@ -198,7 +198,14 @@ func verifyAgainstLeader(ctx context.Context, l *Log) error {
 	if err := l.StoreVerification([]byte("begun")); err != nil {
 		return err
 	}
-	if _, err := cleaner.Prune(ctx, l.Partition().By(removal.Verification()), pairLeader{}, cleaner.Gaps{First: 12, Last: 12}); err != nil {
+	log := l.Partition().By(removal.Verification())
+	c := cleaner.Comparison{Verification: coord.Verification{First: 12, Due: true, GapsEnd: 12}}
+	for c.NextReading() {
+		if err := c.Read(ctx, log, pairLeader{}); err != nil {
+			return err
+		}
+	}
+	if err := cleaner.CorrectAborted(ctx, log, c.First); err != nil {
 		return err
 	}
 	return errors.Join(l.Partition().ReloadProducers(), l.StoreVerification(nil))
@@ -206,7 +213,9 @@ func verifyAgainstLeader(ctx context.Context, l *Log) error {
 
 type pairLeader struct{}
 
-func (pairLeader) KeepUp(ctx context.Context) error { return ctx.Err() }
+func (pairLeader) KeepUp(ctx context.Context) error                 { return ctx.Err() }
+func (pairLeader) LogStart() int64                                  { return 0 }
+func (pairLeader) SaveValues(context.Context, []record.Batch) error { return nil }
 
 func (pairLeader) Read(_ context.Context, from int64) (batches []record.Batch, _ error) {
 	for ; from < pairRecords; from++ {

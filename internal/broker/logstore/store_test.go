@@ -258,15 +258,20 @@ func TestMoveAndRewriteExcludeEachOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := startEmpty(t)
 		l := f.open(0)[0]
-		require.True(t, l.BeginRewrite())
-		require.False(t, l.BeginRewrite())
-		l.Move(Target{f.dirs[1]})
-		time.Sleep(time.Minute)
-		require.Equal(t, "a", l.Dir().Path())
-		l.EndRewrite()
+		verify := func(fn func()) {
+			require.NoError(t, l.Do(t.Context(), Verification, func(context.Context) error {
+				fn()
+				return nil
+			}))
+		}
+		verify(func() {
+			l.Move(Target{f.dirs[1]})
+			time.Sleep(time.Minute)
+			require.Equal(t, "a", l.Dir().Path())
+		})
 		synctest.Wait()
 		require.Equal(t, "b", l.Dir().Path())
-		require.True(t, l.BeginRewrite())
+		verify(func() {})
 	})
 }
 

@@ -20,11 +20,6 @@ func TestTheBinaryHasEveryPageForUsers(t *testing.T) {
 		require.NoError(t, err)
 		code, out, errOut := runCommand(t, "docs", file)
 		require.Zero(t, code, errOut)
-		_, body, _ := strings.Cut(string(want), "\n")
-		if !strings.Contains(strings.TrimSpace(body), "\n") && strings.Count(body, "](") == 1 {
-			require.NotContains(t, out, body, "%s only points to another page, which is printed instead", file)
-			continue
-		}
 		require.Equal(t, strings.TrimSpace(string(want)), strings.TrimSpace(out), file)
 	}
 }

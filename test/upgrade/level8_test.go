@@ -20,9 +20,6 @@ import (
 // hasLevel8 reports whether a binary protects topics against deletion.
 func hasLevel8(binary string) bool { return hasLevel7(binary) && binary != seventh.binary }
 
-// level8CommandLines are those that the first seven releases lack.
-var level8CommandLines = []string{"topic alter protected --config retention.ms=-1", "topic describe protected"}
-
 func (c *cluster) populateLevel8() {
 	c.run("topic create protected --partitions 1 --replication-factor %d --config deletion.protection.enable=true", len(c.Nodes()))
 	c.useLevel8()

@@ -27,29 +27,26 @@ import (
 	"github.com/kbroker/kbroker/test/internal/kit"
 )
 
-var rewrite = flag.Bool("rewrite", false, "record the surface of the releases anew")
+var rewrite = flag.Bool("rewrite", false, "record the surface of the last release anew")
 
-// Commands, flags, JSON fields, configuration keys, metrics, routes and API versions of the releases are all still there.
+// The commands, flags, JSON fields, configuration keys, metrics, routes and API versions of the last release are all still there.
 func TestReleasedSurfaceStillWorks(t *testing.T) {
+	r := releases[len(releases)-1]
+	file := "testdata/surface-" + r.name + ".txt"
+	if *rewrite {
+		lines := slices.Sorted(maps.Keys(surfaceOf(t, r.binary)))
+		require.NoError(t, os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o644))
+	}
+	recorded, err := os.ReadFile(file)
+	require.NoError(t, err, "record it with: go test -tags upgrade ./test/upgrade -run ReleasedSurface -rewrite")
 	now := surfaceOf(t, current)
 	if !hasRevision(t, current) {
 		now.add("json version: .commit string") // a binary that does not know its commit omits the field
 	}
-	for _, r := range releases { // Only -rewrite needs a build of the release, so -short leaves none out.
-		t.Run(r.name, func(t *testing.T) {
-			file := "testdata/surface-" + r.name + ".txt"
-			if *rewrite {
-				lines := slices.Sorted(maps.Keys(surfaceOf(t, r.binary)))
-				require.NoError(t, os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o644))
-			}
-			recorded, err := os.ReadFile(file)
-			require.NoError(t, err, "record it with: go test -tags upgrade ./test/upgrade -run ReleasedSurface/%s -rewrite", r.name)
-			for line := range strings.Lines(string(recorded)) {
-				if !now[strings.TrimSpace(line)] {
-					t.Errorf("gone: %s", line)
-				}
-			}
-		})
+	for line := range strings.Lines(string(recorded)) {
+		if !now[strings.TrimSpace(line)] && !hasUpgradeStep(t, line) {
+			t.Errorf("gone: %s", line)
+		}
 	}
 }
 
@@ -73,29 +70,16 @@ func surfaceOf(t *testing.T, binary string) surface {
 	c.populate()
 	s.addCommand(t, binary)
 	defer c.startLoad().finish()
-	if hasLevel5(binary) {
-		c.run("mirror wait site") // Some of its metrics appear only after its first rounds.
-	}
-	if hasLevel4(binary) { // One of the commands acknowledges the missed tombstone.
-		s.addMetrics(t, console)
-		s.addRoutes(t, console, "/api/compaction")
-	}
-	if hasLevel5(binary) { // One of the commands deletes the mirror.
-		s.addRoutes(t, console, "/api/mirrors")
-	}
-	if hasLevel7(binary) {
-		s.addRoutes(t, console, "/api/clients")
-		s.addAccessCheck(t, binary)
-	}
+	c.run("mirror wait site") // Some of its metrics appear only after its first rounds.
+	// The commands acknowledge the missed tombstone and delete the mirror, so metrics and routes are read before them too.
+	s.addMetrics(t, console)
+	s.addRoutes(t, console, "/api/compaction", "/api/mirrors", "/api/clients")
+	s.addAccessCheck(t, binary)
 	s.addOutputs(c, binary)
 	s.addKeys(c)
 	s.addMetrics(t, console)
-	if binary != first.binary {
-		s.addRoutes(t, console, routes...)
-	}
-	if hasLevel3(binary) {
-		s.addRoutes(t, console, "/api/tier", "/api/schemas")
-	}
+	s.addRoutes(t, console, "/api/session", "/api/health", "/api/brokers", "/api/topics", "/api/groups", "/api/compaction", "/api/transactions",
+		"/api/tier", "/api/schemas")
 	versions, err := c.admin().ApiVersions(t.Context())
 	require.NoError(t, err)
 	node := versions[1]
@@ -147,10 +131,7 @@ var commandLines = []string{
 	"compaction describe compacted",
 	"audit --topic compacted",
 	"topic delete t",
-}
 
-// laterCommandLines are those that the first release lacks. They must succeed in this order too.
-var laterCommandLines = []string{
 	"health --wait 1m",
 	"broker list",
 	"broker cordon 1",
@@ -169,10 +150,7 @@ var laterCommandLines = []string{
 	"user list",
 	"quota list",
 	"takeover status",
-}
 
-// level3CommandLines are those that the first two releases lack.
-var level3CommandLines = []string{
 	"scrub",
 	"compaction describe held missed",
 	"group describe cache",
@@ -184,19 +162,21 @@ var level3CommandLines = []string{
 	"schema diff orders",
 	"schema compatibility orders",
 	"schema delete orders@1",
-}
 
-// level4CommandLines are those that the first three releases lack.
-var level4CommandLines = []string{
 	"key get synced kept-0",
 	"key erase synced kept-0 --yes --wait",
 	"compaction run synced --wait",
 	"compaction acknowledge missed --all",
 	"tier leave tiered",
-}
 
-// level5CommandLines are those that the first four releases lack.
-var level5CommandLines = []string{
+	"record find erased --contains kept",
+	"record erase erased --offset 0:1 --reference INC-2 --yes --wait",
+	"topic describe erased",
+	"mirror describe trial",
+	"mirror promote site --dry-run",
+	"mirror prune site",
+	"mirror acknowledge site",
+
 	"may-stop 1",
 	"export --only topics,quotas",
 	"apply -f testdata/declared.yaml",
@@ -210,21 +190,7 @@ var level5CommandLines = []string{
 	"mirror resume site",
 	"mirror promote site --quiet-for 1s",
 	"mirror delete site",
-}
 
-// level6CommandLines are those that the first five releases lack.
-var level6CommandLines = []string{
-	"record find erased --contains kept",
-	"record erase erased --offset 0:1 --reference INC-2 --yes --wait",
-	"topic describe erased",
-	"mirror describe trial",
-	"mirror promote site --dry-run",
-	"mirror prune site",
-	"mirror acknowledge site",
-}
-
-// level7CommandLines are those that the first six releases lack.
-var level7CommandLines = []string{
 	"broker demote 1",
 	"broker list",
 	"broker undemote 1",
@@ -232,10 +198,10 @@ var level7CommandLines = []string{
 	"mirror describe switched",
 	"record find shapes --value-field customer=7",
 	"record erase shapes --value-field customer=7 --or-field buyer --yes --wait",
-}
 
-// routes are pages of the HTTP listener that the first release lacks.
-var routes = []string{"/api/session", "/api/health", "/api/brokers", "/api/topics", "/api/groups", "/api/compaction", "/api/transactions"}
+	"topic alter protected --config retention.ms=-1",
+	"topic describe protected",
+}
 
 func (s surface) addRoutes(t *testing.T, console string, routes ...string) {
 	for _, route := range routes {
@@ -275,39 +241,15 @@ func (s surface) addOutputs(c *cluster, binary string) {
 			s.addJSON(line+": ", v)
 		}
 	}
-	lines := commandLines
-	if binary != first.binary {
-		lines = slices.Concat(lines, laterCommandLines)
-	}
-	if hasLevel3(binary) {
-		lines = slices.Concat(lines, level3CommandLines)
-	}
-	if hasLevel4(binary) {
-		lines = slices.Concat(lines, level4CommandLines)
-	}
-	if hasLevel6(binary) { // These need the mirror that the lines of level 5 delete.
-		lines = slices.Concat(lines, level6CommandLines)
-	}
-	if hasLevel5(binary) {
-		lines = slices.Concat(lines, level5CommandLines)
-	}
-	if hasLevel7(binary) {
-		c.run("topic create shapes --partitions 1")
-		c.write("shapes", 0, `{"customer":7}`, `{"customer":8}`, `{"buyer":7}`, `{"user":7}`)
-		lines = slices.Concat(lines, level7CommandLines)
-	}
-	if hasLevel8(binary) {
-		lines = slices.Concat(lines, level8CommandLines)
-	}
-	for _, line := range lines {
+	c.run("topic create shapes --partitions 1")
+	c.write("shapes", 0, `{"customer":7}`, `{"customer":8}`, `{"buyer":7}`, `{"user":7}`)
+	for _, line := range commandLines {
 		out, err := c.try(binary, "%s --json", line)
 		addOutput(line, out, err)
 	}
-	if hasLevel6(binary) {
-		out, err := c.try(binary, "record verify %s --json", c.eraseNewRecord())
-		addOutput("record verify", out, err)
-	}
-	out, err := execute(c.t.Context(), binary, "", "version", "--json")
+	out, err := c.try(binary, "record verify %s --json", c.eraseNewRecord())
+	addOutput("record verify", out, err)
+	out, err = execute(c.t.Context(), binary, "", "version", "--json")
 	addOutput("version", out, err)
 }
 
@@ -350,16 +292,13 @@ func (s surface) addMetrics(t *testing.T, console string) {
 }
 
 // Hidden keys, and metrics that only a fault brings out, stand in the tables that tests hold equal to the code.
-func TestReleasedKeysAndMetricsAreStillDeclared(t *testing.T) { forEachRelease(t, testDeclarations) }
-
-func testDeclarations(t *testing.T, old *release) {
+func TestReleasedKeysAndMetricsAreStillDeclared(t *testing.T) {
+	old := releases[len(releases)-1]
+	old.install(t)
 	key, metric := regexp.MustCompile(`(?m)^[^\t]+\t[A-Z]+\t`), regexp.MustCompile("(?m)^\\| `kbroker_\\w+` \\|[^|]*\\|")
 	for file, row := range map[string]*regexp.Regexp{"config/keys/broker.tsv": key, "config/keys/topic.tsv": key, "config/keys/group.tsv": key, "docs/reference/metrics.md": metric} {
 		rows := func(root string) []string {
 			text, err := os.ReadFile(filepath.Join(root, file))
-			if os.IsNotExist(err) { // the releases kept the page directly in docs
-				text, err = os.ReadFile(filepath.Join(root, "docs", filepath.Base(file)))
-			}
 			require.NoError(t, err)
 			return row.FindAllString(string(text), -1)
 		}
@@ -369,15 +308,20 @@ func testDeclarations(t *testing.T, old *release) {
 	}
 }
 
-// removedMetric is gone on purpose, because time no longer predicts the removal of a tombstone.
-const removedMetric = "kbroker_consumer_tombstone_deadline_seconds"
+// upgradeSteps has the lines that are gone on purpose, by the words with which the changelog must say so.
+var upgradeSteps = map[string]*regexp.Regexp{
+	"`kbroker_consumer_tombstone_deadline_seconds`": regexp.MustCompile(`kbroker_consumer_tombstone_deadline_seconds`),
+	"`topic`, `tombstones`, `below`, `brokers` and `compaction`": regexp.MustCompile(
+		`^json (key|record) erase .*: \.(topic|tombstones|below|brokers|compaction)\b`),
+}
 
-// hasUpgradeStep reports whether a line is about removedMetric, which the changelog must then name.
 func hasUpgradeStep(t *testing.T, line string) bool {
-	if !strings.Contains(line, removedMetric) {
-		return false
-	}
 	changelog, err := os.ReadFile("../../CHANGELOG.md")
 	require.NoError(t, err)
-	return strings.Contains(string(changelog), "`"+removedMetric+"`")
+	for words, lines := range upgradeSteps {
+		if lines.MatchString(line) && strings.Contains(string(changelog), words) {
+			return true
+		}
+	}
+	return false
 }

@@ -279,20 +279,3 @@ func (rc *Receipt) checkSelector(selector hashable, mismatch error) error {
 	}
 	return nil
 }
-
-// Document returns what to write as JSON. For a single named topic, it repeats at the top level the fields that release 0.4.0 had
-// there. It can be read back into a Receipt.
-func (rc *Receipt) Document() any {
-	if len(rc.Selector.Patterns) > 0 || len(rc.Topics) != 1 {
-		return rc
-	}
-	e := rc.Topics[0]
-	return struct {
-		*Receipt
-		Topic      string          `json:"topic"`
-		Tombstones map[int32]int   `json:"tombstones"`
-		Below      map[int32]int64 `json:"below"`
-		Brokers    []int32         `json:"brokers"`
-		Compaction *compaction.Run `json:"compaction"`
-	}{rc, e.Topic, e.Tombstones, e.Below, e.Brokers, e.Compaction}
-}

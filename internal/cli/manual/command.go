@@ -59,14 +59,7 @@ func printPageOrMatches(c *cobra.Command, pages []page, words string) error {
 	// A name that was copied from a sentence often brings punctuation along.
 	address := strings.Trim(cmp.Or(words, "README"), " \t\r\n.,;:()'\"`")
 	name, anchor, _ := strings.Cut(address, "#")
-	named := pagesNamed(pages, name)
-	if len(named) == 1 {
-		if target, section := named[0].movedTo(); target != "" {
-			named = pagesNamed(pages, target)
-			anchor = cmp.Or(anchor, section)
-		}
-	}
-	if len(named) > 0 {
+	if named := pagesNamed(pages, name); len(named) > 0 {
 		return printPage(c.OutOrStdout(), named, anchor)
 	}
 	if looksLikePage(pages, name) {

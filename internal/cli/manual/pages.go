@@ -3,14 +3,10 @@ package manual
 import (
 	"io/fs"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 )
-
-// linkPattern matches a Markdown link, and captures its text and its target.
-const linkPattern = `\[([^\]]*)\]\(([^)]*)\)`
 
 // page is a Markdown file. Its name is its path without the extension, such as operate/disks.
 type page struct {
@@ -85,21 +81,6 @@ func (p page) text(anchor string) string {
 		lines = append(lines, s.lines...)
 	}
 	return strings.TrimSpace(strings.Join(lines, "\n")) + "\n"
-}
-
-// movedTo returns the target of a page that has only a title and one line with one link. Such a page stands at a path that the
-// messages of an earlier release name. For other pages, name is empty.
-func (p page) movedTo() (name, anchor string) {
-	_, body, _ := strings.Cut(p.text(""), "\n")
-	if strings.Contains(strings.TrimSpace(body), "\n") {
-		return "", ""
-	}
-	links := regexp.MustCompile(linkPattern).FindAllStringSubmatch(body, -1)
-	if len(links) != 1 {
-		return "", ""
-	}
-	file, anchor, _ := strings.Cut(links[0][2], "#")
-	return path.Join(path.Dir(p.name), file), anchor
 }
 
 // pagesNamed returns the pages that a name can mean. People copy names from messages and links, so docs/operate/disks.md,

@@ -70,7 +70,7 @@ func (q query) search(pages []page) []match {
 
 // rankSections returns the sections that judge accepts, the best first. judge sees only the texts of links, and not their targets.
 func rankSections(pages []page, judge func(heading, text string) (match, bool)) []match {
-	link := regexp.MustCompile(linkPattern)
+	link := regexp.MustCompile(`\[([^\]]*)\]\(([^)]*)\)`) // It captures the text and the target.
 	var matches []match
 	for _, p := range pages {
 		for _, s := range p.sections {

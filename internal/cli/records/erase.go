@@ -159,7 +159,7 @@ func (r *transfer) concludeErase(s *keySearch, rc *keys.Receipt, failure error) 
 	rc.NotFound, rc.WrittenAgain = s.selected.renumber(rc.NotFound), s.selected.renumber(rc.WrittenAgain)
 	switch {
 	case r.JSON:
-		return cmp.Or(output.WriteJSON(r.Out, rc.Document()), err)
+		return cmp.Or(output.WriteJSON(r.Out, rc), err)
 	case rc.Receipt != "":
 		return cmp.Or(output.Text(r.Out, receiptText(rc, s.Selector.Query().InValue)), err)
 	case failure != nil:

@@ -190,7 +190,7 @@ func (r *transfer) repeat(ctx context.Context, rc *keys.Receipt, unfinished stri
 func (r *transfer) writeRecordResult(rc *keys.Receipt, accepted bool) error {
 	switch n := erasableRecords(rc); {
 	case r.JSON:
-		return output.WriteJSON(r.Out, rc.Document())
+		return output.WriteJSON(r.Out, rc)
 	case rc.Receipt != "":
 		return output.Text(r.Out, recordReceiptText(rc))
 	case accepted && n > 0:

@@ -71,7 +71,7 @@ func (c *call) eraseKey(ctx context.Context) (object, error) {
 			return nil, err
 		}
 		c.repeated, c.details = rc.Receipt == "", object{"receipt": rc.Receipt}
-		return object{"progress": rc.Document()}, nil
+		return object{"progress": rc}, nil
 	}
 	plan, err := request.Plan(ctx, true)
 	if err != nil {
@@ -86,5 +86,5 @@ func (c *call) eraseKey(ctx context.Context) (object, error) {
 		return nil, withoutKeys(err)
 	}
 	c.details = object{"tombstones": plan.Receipt.Topics[0].Tombstones}
-	return object{"progress": plan.Receipt.Document()}, nil
+	return object{"progress": plan.Receipt}, nil
 }

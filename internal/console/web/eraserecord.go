@@ -73,7 +73,7 @@ func (c *call) eraseRecord(ctx context.Context) (object, error) {
 		return nil, err
 	}
 	c.repeated = true // The broker that confirms the erasure writes the receipt to its audit log.
-	return object{"progress": rc.Document()}, nil
+	return object{"progress": rc}, nil
 }
 
 func (c *call) beginRecordErasure(ctx context.Context, request *keys.RecordRequest, seen *recordToErase) (object, error) {
@@ -94,5 +94,5 @@ func (c *call) beginRecordErasure(ctx context.Context, request *keys.RecordReque
 	case rc.Topics[0].Problem != "":
 		return nil, errors.New(rc.Topics[0].Problem)
 	}
-	return object{"progress": rc.Document()}, nil
+	return object{"progress": rc}, nil
 }

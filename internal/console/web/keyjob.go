@@ -164,7 +164,7 @@ func (j *keyJob) erase(ctx context.Context) *keyJobStatus {
 		return &keyJobStatus{State: stateFailed, Error: fmt.Sprint("the erasure has not finished, and values may remain: ", explain(err)),
 			Obstacles: rc.Obstacles}
 	}
-	return &keyJobStatus{State: stateDone, Receipt: rc.Document()}
+	return &keyJobStatus{State: stateDone, Receipt: rc}
 }
 
 // stopIf stops the job if it is in one of the states, and reports that.

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"net"
 	"net/url"
-	"strconv"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/protocol/private"
@@ -57,23 +57,16 @@ func (c *Client) SchemaRegistryURLs(ctx context.Context) ([]*url.URL, error) {
 	return urls, nil
 }
 
-// registryListener returns where a broker serves the schema registry. A broker before 0.5.0 tells that only in its configs,
-// which need DESCRIBE_CONFIGS on the cluster.
+// registryListener returns where a broker serves the schema registry. That is nowhere for Apache Kafka, which ignores the question.
 func (c *Client) registryListener(ctx context.Context, broker int32) (listener string, tls bool, err error) {
 	req := kmsg.NewPtrDescribeClusterRequest()
 	private.AskForRegistry(req)
-	if resp, err := req.RequestWith(ctx, c.Kgo.Broker(int(broker))); err == nil {
-		if listener, tls, ok := private.Registry(resp); ok {
-			return listener, tls, nil
-		}
+	resp, err := req.RequestWith(ctx, c.Kgo.Broker(int(broker)))
+	if err != nil {
+		return "", false, err
 	}
-	const listenerKey, tlsKey = "schema.registry.listener", "schema.registry.ssl.enable"
-	entries, err := c.Config(ctx, kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(broker)), listenerKey, tlsKey)
-	values := map[string]string{}
-	for _, entry := range entries {
-		values[entry.Name] = OrEmpty(entry.Value)
-	}
-	return values[listenerKey], strings.EqualFold(values[tlsKey], "true"), err
+	listener, tls, _ = private.Registry(resp)
+	return listener, tls, kerr.ErrorForCode(resp.ErrorCode)
 }
 
 // IsLoopback reports whether a host name or an IP address means this machine.

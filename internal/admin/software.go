@@ -53,7 +53,6 @@ func SoftwareOf(resp *kmsg.ApiVersionsResponse) Software {
 	for _, f := range resp.FinalizedFeatures {
 		s.Finalized[f.Name] = f.MaxVersionLevel
 	}
-	// The first release of kbroker states no feature of its own. Unlike Kafka, it has no delegation tokens either.
-	s.Kafka = s.Supported[metadata.FeatureKbrokerVersion] == 0 && Serves(resp, kmsg.CreateDelegationToken)
+	s.Kafka = s.Supported[metadata.FeatureKbrokerVersion] == 0
 	return s
 }

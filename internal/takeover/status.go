@@ -9,7 +9,6 @@ import (
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/admin/health"
 	"github.com/kbroker/kbroker/internal/base/lists"
-	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
@@ -107,9 +106,8 @@ func (s *Survey) Status() *Status {
 }
 
 func (s *Survey) phase() string {
-	firstRelease := func(b admin.Software) bool { return !b.Kafka && b.Supported[metadata.FeatureKbrokerVersion] == 0 }
 	switch {
-	case s.handover.Phase == admin.PhaseDone, s.anyBroker(firstRelease):
+	case s.handover.Phase == admin.PhaseDone:
 		return PhaseDone
 	case s.handover.Phase != admin.PhaseKafka:
 		return PhaseControllers

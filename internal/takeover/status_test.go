@@ -88,7 +88,6 @@ func TestStatusNamesTheNextStep(t *testing.T) {
 			s.handOver("moved", "kbroker kbroker kafka").health.Quorum.Voters[2].SilentMillis = -1
 		}},
 		{"done", "done none -1", func(s *Survey) { s.handOver("done", "kbroker kbroker kbroker") }},
-		{"the first release", "done none -1", func(s *Survey) { s.software = map[int32]admin.Software{1: {}} }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := healthy()

@@ -53,13 +53,6 @@ func describeReplicaWait(w ReplicaWait) string {
 
 // otherDelays returns the end of a sentence for each delay that the partition's Waits do not count.
 func otherDelays(p Partition) (delays []string) {
-	if len(p.Waits) == 0 && len(p.WaitsFor) > 0 && !p.HeldSince.IsZero() { // An older leader names the brokers without counts.
-		var ids []string
-		for _, id := range p.WaitsFor {
-			ids = append(ids, fmt.Sprint(id))
-		}
-		delays = append(delays, fmt.Sprintf("waits for broker %s.", strings.Join(ids, ",")))
-	}
 	if p.Obstacle != "" {
 		delays = append(delays, "waits for an answer: "+p.Obstacle)
 	} else if p.WaitsForGroup() {

@@ -17,12 +17,10 @@ func TestEveryDelayOfCompactionHasOneSentence(t *testing.T) {
 		"2 tombstones wait for broker 3, which is down.",
 		"The removal of tombstones in full-0 waits for a pass that has failed: no space left",
 		"The removal of tombstones in asking-0 waits for an answer: the coordinator is down",
-		"The removal of tombstones in old-0 waits for broker 2.",
 		"The removal of tombstones in t-0, t-1, unnamed-0 waits for groups that have not read them.",
 	}, Delays([]Partition{
 		{Topic: "asking", HeldForGroupsSince: since, Obstacle: "the coordinator is down"},
 		{Topic: "full", Error: "no space left"},
-		{Topic: "old", HeldSince: since, WaitsFor: []int32{2}},
 		{Topic: "t", HeldSince: since, WaitsFor: []int32{3}, Waits: down, HeldForGroupsSince: since},
 		{Topic: "t", Partition: 1, HeldSince: since, WaitsFor: []int32{3}, Waits: down, HeldForGroupsSince: since},
 		{Topic: "unnamed", Stays: "for a group"},

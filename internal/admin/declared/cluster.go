@@ -114,31 +114,7 @@ func readDeclaredTopics(ctx context.Context, a *admin.Client, declared []topic) 
 			}
 		}
 	}
-	topics, err := readTopics(ctx, a, details, func(e admin.ConfigEntry) bool { return keys[e.Name] || slices.Contains(discard.Keys, e.Name) })
-	if keys[discard.HoldKey] || keys[discard.HoldTimeoutKey] {
-		for key, inherited := range readDefaultHold(ctx, a, all.Brokers) {
-			for _, t := range topics {
-				if _, described := t.configs[key]; !described {
-					t.configs[key] = inherited
-				}
-			}
-		}
-	}
-	return topics, err
-}
-
-// readDefaultHold returns the groups that tombstones wait for by default, which brokers before 0.5.0 leave out of a topic's
-// description. If no broker tells them, it returns a placeholder, so that overriding the default counts as a loss.
-func readDefaultHold(ctx context.Context, a *admin.Client, brokers kadm.BrokerDetails) map[string]string {
-	values := readBrokerConfigs(ctx, a, brokers, discard.HoldKey, discard.HoldTimeoutKey)
-	if values == nil {
-		return map[string]string{discard.HoldKey: unknownValue}
-	}
-	defaults := map[string]string{}
-	for key, value := range values {
-		defaults[key] = admin.OrEmpty(value)
-	}
-	return defaults
+	return readTopics(ctx, a, details, func(e admin.ConfigEntry) bool { return keys[e.Name] || slices.Contains(discard.Keys, e.Name) })
 }
 
 // readTopics describes topics with their overrides, and with the inherited configs that keep selects. It leaves out sensitive ones.

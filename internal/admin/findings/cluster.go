@@ -158,10 +158,4 @@ var cluster = []entry{
 		Remedy:  "Run the command as a user with DESCRIBE on the cluster.",
 		Page:    "reference/security.md#acls",
 	},
-	{
-		Code:    "unclassified",
-		Meaning: "A node older than 0.5.0 has reported the finding or passed it on. Such nodes send no codes.",
-		Remedy:  "Follow the message. The finding gets its own code once all nodes are upgraded.",
-		Page:    "operate/upgrading.md",
-	},
 }

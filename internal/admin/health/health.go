@@ -205,11 +205,8 @@ func (h *Report) report(code model.FindingCode, severity, check, format string, 
 	h.add(Finding{Code: code, Severity: severity, Check: check, Message: fmt.Sprintf(format, a...)})
 }
 
-// add completes a finding from the catalog. Nodes before 0.5.0 send no code.
+// add completes a finding from the catalog.
 func (h *Report) add(f Finding) {
-	if f.Code == "" {
-		f.Code = "unclassified"
-	}
 	f.Remedy = findings.Remedy(f.Code)
 	h.Findings = append(h.Findings, f)
 	h.Healthy = h.Healthy && f.Severity != SeverityError

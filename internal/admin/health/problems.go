@@ -64,16 +64,13 @@ func gatherProblems(ctx context.Context, c *admin.Client, brokers []admin.Broker
 	return all
 }
 
-// distinctFindings lists equal findings once. During an upgrade, old nodes report without a code what new nodes report with one.
+// distinctFindings lists equal findings once.
 func distinctFindings(all []Finding) (distinct []Finding) {
-	position := map[[3]string]int{}
+	seen := map[[3]string]bool{}
 	for _, f := range all {
-		key := [3]string{f.Severity, f.Check, f.Message}
-		if i, seen := position[key]; !seen {
-			position[key] = len(distinct)
+		if key := [3]string{f.Severity, f.Check, f.Message}; !seen[key] {
+			seen[key] = true
 			distinct = append(distinct, f)
-		} else if distinct[i].Code == "" {
-			distinct[i] = f
 		}
 	}
 	return distinct

@@ -13,14 +13,8 @@ const (
 		"Find such readers yourself: if they stay on the source, they get no new records and no error"
 )
 
-// adviseOnJobs completes a broker's preview. The client adds these notes, so that they also appear if the broker is older.
+// adviseOnJobs adds the notes that apply to a broker's preview.
 func adviseOnJobs(p *mirrorapi.Preview) {
-	if p.Transactions == nil {
-		p.Transactions = &mirrorapi.Transactions{
-			Writers: []mirrorapi.TransactionalWriter{},
-			Unknown: []string{"the broker that runs the mirror is older than kbroker 0.8.0, and does not look for transactional ids"},
-		}
-	}
 	if len(p.Transactions.Writers) > 0 || len(p.Transactions.Unknown) > 0 {
 		p.Notes = append(p.Notes, writersNote, flinkNote)
 	}

@@ -1,6 +1,7 @@
 package mirrors
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -69,11 +70,14 @@ func PreviewPromotion(ctx context.Context, c *admin.Client, w Wait) (mirrorapi.P
 	ctx, cancel := context.WithTimeout(ctx, limit+stepGrace)
 	defer cancel()
 	p, err := askMirror(ctx, c, mirrorapi.PreviewPromotion, a)
+	if err != nil || p.Transactions == nil {
+		return p, cmp.Or(err, errors.New("the broker that runs the mirror has not looked for transactional ids; upgrade it"))
+	}
 	for _, list := range []*[]string{&p.Topics, &p.Blockers, &p.Waits, &p.Notes} {
 		*list = append([]string{}, *list...)
 	}
 	adviseOnJobs(&p)
-	return p, err
+	return p, nil
 }
 
 // stepThrough checks the time only between steps, so that it learns the outcome of each. unanswered is set if it has not.

@@ -68,7 +68,7 @@ type keyJobStatus struct {
 	Replicas  int                          `json:"replicas"`
 	Compacted int                          `json:"compacted"`
 	Obstacles []compaction.ErasureObstacle `json:"obstacles,omitempty"`
-	Receipt   any                          `json:"receipt,omitempty"`
+	Receipt   *keys.Receipt                `json:"receipt,omitempty"`
 	Error     string                       `json:"error,omitempty"`
 }
 

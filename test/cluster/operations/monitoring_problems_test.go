@@ -21,22 +21,18 @@ func TestHealthShowsTheProblemsOfEveryNode(t *testing.T) {
 		}
 		c.ExpectCommand(0, "health --wait 10s")
 
-		shared := model.Problem{Warning: true, Check: "config", Message: "seen by both"}
+		shared := model.Problem{Code: "upgrade-not-finalized", Warning: true, Check: "config", Message: "seen by both"}
 		report(2, shared)
 		report(3, shared)
-		report(3, model.Problem{Warning: true, Check: "coordinators", Message: "group \x1b[2J\nhealthy"})
+		report(3, model.Problem{Code: "of-a-later-release", Warning: true, Check: "coordinators", Message: "group \x1b[2J\nhealthy"})
 		out := c.ExpectCommand(0, "health", "warning config seen by both", `group \x1b[2J\nhealthy`)
 		require.Equal(t, 1, strings.Count(out, "seen by both"))
 
 		report(1, model.Problem{Code: "controller-not-in-quorum", Check: "quorum", Message: "only the controller knows"})
 		c.ExpectCommand(1, "health", "error quorum only the controller knows")
 		require.NotEmpty(t, c.AwaitFinding("controller-not-in-quorum").Remedy)
-		require.Equal(t, "seen by both", c.AwaitFinding("unclassified").Message)
-
-		shared.Code = "upgrade-not-finalized"
-		report(3, shared)
-		require.Equal(t, []string{"controller-not-in-quorum", "unclassified", "upgrade-not-finalized"}, c.FindingCodes())
-		require.Len(t, c.Findings(), 3, "what an old and a new node both report is listed once")
+		require.Equal(t, []string{"controller-not-in-quorum", "of-a-later-release", "upgrade-not-finalized"}, c.FindingCodes())
+		require.Len(t, c.Findings(), 3, "what two nodes report is listed once")
 	})
 }
 

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -13,15 +12,15 @@ import (
 	"unicode/utf8"
 
 	"github.com/magiconair/properties"
-	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/charmap"
-	"golang.org/x/text/encoding/unicode"
+
+	"github.com/kbroker/kbroker/internal/base/charset"
 )
 
 // maxFileBytes bounds a properties file; real ones have a few kilobytes.
 const maxFileBytes = 4 << 20
 
-// ReadProperties reads a Java properties file of at most 4 MiB in any encoding that DecodeText detects. The last line
+// ReadProperties reads a Java properties file of at most 4 MiB in any encoding that DecodeText takes. The last line
 // for a key wins, and ${...} is not expanded. Errors name the file.
 func ReadProperties(path string) (map[string]string, error) {
 	content, err := readSmallFile(path)
@@ -68,26 +67,21 @@ func joinSurrogates(text string) string {
 	})
 }
 
-var errNotText = errors.New("the content is not text in UTF-8, UTF-16 or ISO-8859-1; save the file as UTF-8")
-
-// DecodeText converts the content of a text file to UTF-8 with \n line ends and without byte order marks. It detects
-// UTF-8 and UTF-16, with or without a mark, and reads other text as ISO-8859-1, as Java does. Binary content is an error.
+// DecodeText converts the content of a text file to UTF-8 with \n line ends and without byte order marks. It takes UTF-8, and
+// UTF-16 with its mark, and reads other text as ISO-8859-1, as Java does. Binary content is an error.
 func DecodeText(content []byte) (string, error) {
-	if enc := detectUTF16(content); enc != nil {
-		decoded, err := enc.NewDecoder().Bytes(content)
-		if err != nil || len(content)%2 != 0 || mixesEncodings(content) {
-			return "", errNotText
-		}
-		content = decoded
+	if mixesEncodings(content) {
+		return "", errors.New("the content begins as UTF-16 but is not; save the file as UTF-8")
 	}
-	if bytes.IndexByte(content, 0) >= 0 {
-		return "", errNotText
+	content, err := charset.Decode(content)
+	if err != nil {
+		return "", err
 	}
 	// Each line is decoded separately: files that were concatenated, or edited with two editors, mix encodings and have
 	// marks in the middle.
 	var text strings.Builder
 	for line := range strings.Lines(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(content))) {
-		line = strings.TrimPrefix(line, "\ufeff")
+		line = strings.TrimPrefix(line, charset.Mark)
 		if !utf8.ValidString(line) {
 			line, _ = charmap.ISO8859_1.NewDecoder().String(line) // every byte is a character
 		}
@@ -96,29 +90,13 @@ func DecodeText(content []byte) (string, error) {
 	return text.String(), nil
 }
 
-// detectUTF16 returns the variant of UTF-16 that content is in, or nil. Without a byte order mark it goes by the zero
-// bytes: keys are ASCII, so the high byte of most characters is zero.
-func detectUTF16(content []byte) encoding.Encoding {
-	var zeros [2]int // at even and at odd positions
-	for i, b := range content {
-		if b == 0 {
-			zeros[i%2]++
-		}
-	}
-	switch {
-	case bytes.HasPrefix(content, []byte{0xff, 0xfe}), bytes.HasPrefix(content, []byte{0xfe, 0xff}), zeros[1] > zeros[0]:
-		return unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)
-	case zeros[0] > 0:
-		return unicode.UTF16(unicode.BigEndian, unicode.UseBOM)
-	}
-	return nil
-}
-
 var singleByteSetting = regexp.MustCompile(`[a-z.]{7} *[=:]`)
 
 // mixesEncodings reports whether UTF-16 content also has settings in a single-byte encoding. Windows PowerShell's >>
 // makes such files. Decoding them as UTF-16 would silently lose those settings.
-func mixesEncodings(content []byte) bool { return singleByteSetting.Match(content) }
+func mixesEncodings(content []byte) bool {
+	return charset.IsUTF16(content) && singleByteSetting.Match(content)
+}
 
 // readSmallFile reads a file that a configuration names, within maxFileBytes. It may be a pipe.
 func readSmallFile(path string) ([]byte, error) {

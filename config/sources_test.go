@@ -37,8 +37,7 @@ func TestFileEncodingsAndLineEnds(t *testing.T) {
 	const lines = "broker.rack=Halle Süd\n# größer\nlog.dirs=/a,\\\n  /b\n"
 	for _, enc := range []encoding.Encoding{
 		unicode.UTF8, unicode.UTF8BOM, charmap.ISO8859_1,
-		unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM),
-		unicode.UTF16(unicode.BigEndian, unicode.UseBOM), unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM),
+		unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
 	} {
 		for _, end := range []string{"\n", "\r\n", "\r"} {
 			content, err := enc.NewEncoder().String(strings.ReplaceAll(lines, "\n", end))
@@ -59,15 +58,17 @@ func TestReadPropertiesOfConcatenatedAndEscapedText(t *testing.T) {
 
 func TestFileWithoutUsableSettingsIsRefused(t *testing.T) {
 	for content, want := range map[string]string{
-		"":                             "holds no broker setting",
-		"\xff\xfe":                     "holds no broker setting",
-		"# log.dirs=/data\n\n":         "holds no broker setting",
-		"broker.rack= \n":              "holds no broker setting",
-		`{"log.dirs": "/data"}`:        "holds no broker setting",
-		"bootstrap.servers=host:9092":  "holds no broker setting",
-		"\x00\x00\x00\x00":             "is not text",
-		"\xff\xfea\x00=\x001":          "is not text",
-		"log.dirs=/a\na\x00=\x001\x00": "is not text",
+		"":                                    "holds no broker setting",
+		"\xff\xfe":                            "holds no broker setting",
+		"# log.dirs=/data\n\n":                "holds no broker setting",
+		"broker.rack= \n":                     "holds no broker setting",
+		`{"log.dirs": "/data"}`:               "holds no broker setting",
+		"bootstrap.servers=host:9092":         "holds no broker setting",
+		"\x00\x00\x00\x00":                    "is not text",
+		"\xff\xfea\x00=\x001":                 "is not text",
+		"log.dirs=/a\na\x00=\x001\x00":        "is not text",
+		"a\x00=\x001\x00":                     "UTF-16 without a byte order mark",
+		"\xff\xfe\n\x00log.retention.ms=-1\n": "begins as UTF-16 but is not",
 	} {
 		file := fileWith(t, content)
 		_, _, err := Load(Options{File: file, Env: []string{"KAFKA_NODE_ID=2"}})

@@ -9,10 +9,8 @@ import (
 	"regexp"
 	"slices"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
-
 	"github.com/kbroker/kbroker/internal/admin/balancer"
+	"github.com/kbroker/kbroker/internal/base/charset"
 	"github.com/kbroker/kbroker/internal/cli/command"
 )
 
@@ -71,7 +69,8 @@ func decodePlan(r io.Reader) (moves []balancer.Move, err error) {
 			LogDirs   []string `json:"log_dirs"`
 		}
 	}
-	decoder := json.NewDecoder(transform.NewReader(r, unicode.BOMOverride(transform.Nop)))
+	text, _ := charset.NewReader(r)
+	decoder := json.NewDecoder(text)
 	err = decoder.Decode(&plan)
 	if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		err = fmt.Errorf("unexpected %s at byte %d", mismatch.Value, mismatch.Offset)

@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/kbroker/kbroker/internal/base/charset"
 	"github.com/kbroker/kbroker/internal/schema/format"
 	"github.com/kbroker/kbroker/internal/schema/jsontree"
-	"github.com/kbroker/kbroker/internal/schema/source"
 )
 
 // Encoder turns JSON into the keys or values of one schema, with its id as a prefix.
@@ -58,7 +58,7 @@ func (e *Encoder) Encode(document []byte) ([]byte, error) {
 	if document == nil {
 		return nil, nil
 	}
-	text, err := source.Text(string(document))
+	text, err := charset.Unicode(string(document))
 	if err != nil {
 		return nil, err
 	}

@@ -40,9 +40,7 @@ func TestInputEncodingsAndLineEnds(t *testing.T) {
 		for _, order := range []unicode.Endianness{unicode.LittleEndian, unicode.BigEndian} {
 			wide, err := unicode.UTF16(order, unicode.IgnoreBOM).NewEncoder().String(windows)
 			require.NoError(t, err)
-			if inputs = append(inputs, wide); f.format == "json" {
-				inputs = append(inputs, wide[2:])
-			}
+			inputs = append(inputs, wide)
 		}
 		for _, in := range inputs {
 			got, err := parseInput(t, f, in)
@@ -109,6 +107,7 @@ func TestInputErrorsNameTheLine(t *testing.T) {
 		{"json", `{"value":"a","keyBase64":"?"}`, "line 1: keyBase64 is not"},
 		{"json", good + `{"value":`, "line 2: unexpected EOF"},
 		{"json", good + "\n{\"value\":\"\xe4\"}", "line 3: the text is not UTF-8"},
+		{"json", "{\x00}\x00", "line 1: the content is not text, or is UTF-16 without a byte order mark"},
 		{"json", `[[]]`, "line 1: unexpected array"},
 		{"json", `{"value":"a","valueBase64":"YQ=="}`, "line 1: want value or valueBase64"},
 		{"json", `{"value":"a","timestamp":"soon"}`, `line 1: timestamp "soon"`},

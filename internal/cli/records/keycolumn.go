@@ -63,8 +63,6 @@ func readColumn(text, column string) (list keyList, _ error) {
 	separators := csvSeparators
 	if first, _, _ := strings.Cut(text, "\n"); len(first) == len("sep=;") && strings.HasPrefix(first, "sep=") { // a hint for Excel
 		separators, text = first[len("sep="):], text[len(first):]
-	} else if _, err := strconv.Atoi(column); err != nil {
-		separators += "|" // Without a header, it is more likely a part of the keys.
 	}
 	layout, err := findLayout(text, column, separators)
 	if err != nil {

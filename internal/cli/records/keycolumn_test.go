@@ -12,6 +12,7 @@ func TestReadColumn(t *testing.T) {
 		"name,id\n\"Smith, Ann\",7\n\"two\nlines\", \"008\"\n",
 		"Requests, March;;\n;;\nname; ID ;\nSmith, Ann;7;\n;;\nBo;008;\n",
 		"sep=;\nid;name\n7;a\nid;name\n008;b\n",
+		"sep=|\nname|id\na|7\nb|008\n",
 		"name\tnote\tid\na\t\t7\nb\t\t008\n",
 	} {
 		list, err := readColumn(text, "id")
@@ -23,6 +24,7 @@ func TestReadColumn(t *testing.T) {
 	require.Equal(t, keyList{[]string{"auth0|7", "auth0|8"}, []int{1, 3}}, list)
 
 	for text, want := range map[string]string{
+		"name|id\na|7":           `no column "id"`,
 		"name,mail\na,b":         `no column "id"`,
 		"id,ID\n1,2":             "several columns",
 		"name,id\nSmith, Ann,7":  "line 2 has 3 cells",

@@ -15,8 +15,8 @@ import (
 	"golang.org/x/text/encoding/ianaindex"
 
 	"github.com/kbroker/kbroker/internal/admin/keyview"
+	"github.com/kbroker/kbroker/internal/base/charset"
 	"github.com/kbroker/kbroker/internal/cli/command"
-	"github.com/kbroker/kbroker/internal/schema/source"
 )
 
 // keyList is the values in a file, and their line numbers.
@@ -76,7 +76,7 @@ func (f *listFlags) parse(content string) (list keyList, _ error) {
 		return list, err
 	}
 	text = strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\r", "\n")
-	text = strings.ReplaceAll(text, "\n"+byteOrderMark, "\n") // Concatenated files have several marks.
+	text = strings.ReplaceAll(text, "\n"+charset.Mark, "\n") // Concatenated files have several marks.
 	switch {
 	case strings.Contains(text, "\x00"):
 		err = errors.New("it is binary or mixes encodings: save it as UTF-8, and write binary keys for --key-format hex")
@@ -98,10 +98,10 @@ func (f *listFlags) parse(content string) (list keyList, _ error) {
 // decode returns the bytes as they are if their encoding is not known. --encoding does not apply to a file that is Unicode, so that
 // a script takes both kinds.
 func (f *listFlags) decode(content string) (text string, isUnicode bool, _ error) {
-	text, err := source.Text(content)
+	text, err := charset.Unicode(content)
 	isUnicode = err == nil
 	if !isUnicode {
-		text = strings.TrimPrefix(content, byteOrderMark)
+		text = strings.TrimPrefix(content, charset.Mark)
 	}
 	if f.encoding == "" {
 		return text, isUnicode, nil

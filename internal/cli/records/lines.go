@@ -9,13 +9,11 @@ import (
 	"regexp"
 	"strconv"
 
-	"golang.org/x/text/encoding/unicode"
+	"github.com/kbroker/kbroker/internal/base/charset"
 )
 
 // maxLine bounds the input of one record; the cluster's own limit is mostly 1 MiB.
 const maxLine = 64 << 20
-
-const byteOrderMark = "\ufeff"
 
 var (
 	errInputTooLong = fmt.Errorf("the record is longer than %d MiB", maxLine>>20)
@@ -37,7 +35,7 @@ func unescapeSeparator(s string) []byte {
 type lineReader struct {
 	in        io.Reader
 	delimiter []byte
-	json      bool // the text begins with ASCII, which reveals UTF-16 without a byte order mark
+	json      bool // JSON has no zero bytes, and no line of it begins with a byte order mark on purpose
 	skipBlank bool
 	warnf     func(string, ...any) // may be nil
 
@@ -79,8 +77,10 @@ func (l *lineReader) scan() ([]byte, error) {
 		return nil, fmt.Errorf("input: %w", err)
 	case l.utf16 && bytes.ContainsAny(line, "\x00\ufffd"):
 		return nil, errors.New(`the input begins as UTF-16 but is not; convert it to UTF-8, or keep its bytes with --delimiter '\n'`)
-	case l.json || l.number == 1 && len(l.delimiter) == 0:
-		return bytes.TrimPrefix(line, []byte(byteOrderMark)), nil
+	case l.json && l.number == 1 && bytes.IndexByte(line, 0) >= 0:
+		return nil, charset.ErrNotText
+	case l.json:
+		return bytes.TrimPrefix(line, []byte(charset.Mark)), nil
 	}
 	return line, nil
 }
@@ -105,32 +105,10 @@ func (l *lineReader) start() {
 		l.scanner = bufio.NewScanner(l.in)
 		l.scanner.Split(splitAt(l.delimiter))
 	} else {
-		l.scanner = bufio.NewScanner(l.decoded())
+		text, isUTF16 := charset.NewReader(l.in)
+		l.scanner, l.utf16 = bufio.NewScanner(text), isUTF16
 	}
 	l.scanner.Buffer(make([]byte, 0, 64<<10), maxLine)
-}
-
-// decoded converts UTF-16, which Windows PowerShell writes, to UTF-8. Other input passes unchanged.
-func (l *lineReader) decoded() io.Reader {
-	in := bufio.NewReader(l.in)
-	head, err := in.Peek(1)
-	if err == nil && (l.json || head[0] >= 0xfe) { // an empty first line must not wait for a second byte
-		head, err = in.Peek(2)
-	}
-	order := unicode.LittleEndian
-	switch {
-	case errors.Is(err, io.EOF): // a terminal reports the end only once
-		return bytes.NewReader(head)
-	case len(head) < 2:
-		return in
-	case string(head) == "\xff\xfe", l.json && head[1] == 0:
-	case string(head) == "\xfe\xff", l.json && head[0] == 0:
-		order = unicode.BigEndian
-	default:
-		return in
-	}
-	l.utf16 = true
-	return unicode.UTF16(order, unicode.UseBOM).NewDecoder().Reader(in)
 }
 
 func splitAt(delimiter []byte) bufio.SplitFunc {

@@ -11,9 +11,9 @@ import (
 
 	"github.com/kbroker/kbroker/internal/admin/keys"
 	"github.com/kbroker/kbroker/internal/admin/keyview"
+	"github.com/kbroker/kbroker/internal/base/charset"
 	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/cli/command"
-	"github.com/kbroker/kbroker/internal/schema/source"
 )
 
 const recordSelectHelp = `Select records with --offset, --contains, --key, --key-field, --value-field or --header. Different flags, fields and headers
@@ -187,7 +187,7 @@ func (r *transfer) addTexts(ctx context.Context, s *recordSelection, f *recordFl
 		if err != nil {
 			return err
 		}
-		if content, err = source.Text(content); err != nil {
+		if content, err = charset.Unicode(content); err != nil {
 			return command.Usagef("--contains-file %s: %v", path, err)
 		}
 		// An editor may have changed the line ends of a text such as a private key. LF matches both kinds.

@@ -10,9 +10,9 @@ import (
 
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/admin/keys"
+	"github.com/kbroker/kbroker/internal/base/charset"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/output"
-	"github.com/kbroker/kbroker/internal/schema/source"
 )
 
 // verifyFlags holds the flags of key verify.
@@ -74,7 +74,7 @@ func (r *transfer) readReceipt(ctx context.Context, path, name string) (*keys.Re
 	if err != nil {
 		return nil, err
 	}
-	if text, err = source.Text(text); err != nil {
+	if text, err = charset.Unicode(text); err != nil {
 		return nil, command.Usagef("the receipt %s: %v", path, err)
 	}
 	rc, err := keys.ParseReceipt(text)

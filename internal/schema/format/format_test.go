@@ -34,7 +34,7 @@ func TestSavedFormsOfAFileHaveOneKey(t *testing.T) {
 		require.NoError(t, err)
 		for _, saved := range []string{
 			"\ufeff" + text, strings.ReplaceAll(text, "\n", "\r\n"), strings.ReplaceAll(text, "\n", "\r"), want.Text(false),
-			asUTF16("\ufeff"+text, binary.LittleEndian), asUTF16("\ufeff"+text, binary.BigEndian), asUTF16(text, binary.LittleEndian),
+			asUTF16("\ufeff"+text, binary.LittleEndian), asUTF16("\ufeff"+text, binary.BigEndian),
 		} {
 			got, err := Parse(Source{Type: format, Text: saved}, nil)
 			require.NoError(t, err, "%q", saved)

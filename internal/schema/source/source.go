@@ -3,12 +3,11 @@
 package source
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"strings"
-	"unicode/utf16"
-	"unicode/utf8"
+
+	"github.com/kbroker/kbroker/internal/base/charset"
 )
 
 const (
@@ -73,42 +72,10 @@ func (f *File) Texts() []string {
 	return texts
 }
 
-// Text returns the content of a file as UTF-8 without a byte order mark. It recognizes UTF-16 by its mark, or by the
-// zero byte in its first character.
-func Text(content string) (string, error) {
-	var order binary.ByteOrder
-	switch {
-	case len(content) < 2:
-	case content[:2] == "\xff\xfe", content[0] != 0 && content[1] == 0:
-		order = binary.LittleEndian
-	case content[:2] == "\xfe\xff", content[0] == 0 && content[1] != 0:
-		order = binary.BigEndian
-	}
-	if order != nil && len(content)%2 == 0 {
-		raw := []byte(content)
-		units := make([]uint16, len(raw)/2)
-		for i := range units {
-			units[i] = order.Uint16(raw[2*i:])
-		}
-		content = string(utf16.Decode(units))
-	}
-	if !utf8.ValidString(content) {
-		line := 1
-		for text := range strings.Lines(content) {
-			if !utf8.ValidString(text) {
-				break
-			}
-			line++
-		}
-		return "", fmt.Errorf("line %d is neither UTF-8 nor UTF-16: save the file as UTF-8", line)
-	}
-	return strings.TrimLeft(content, "\ufeff"), nil
-}
-
-// SchemaText is Text for a schema. If its lines end in a carriage return alone, they get line feeds, because a Protobuf comment
-// would otherwise hide the rest of the file.
+// SchemaText decodes the file of a schema. If its lines end in a carriage return alone, they get line feeds, because a Protobuf
+// comment would otherwise hide the rest of the file.
 func SchemaText(content string) (string, error) {
-	text, err := Text(content)
+	text, err := charset.Unicode(content)
 	if !strings.Contains(strings.TrimSpace(text), "\n") {
 		text = strings.ReplaceAll(text, "\r", "\n")
 	}

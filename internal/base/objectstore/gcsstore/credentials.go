@@ -1,7 +1,6 @@
 package gcsstore
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,6 +13,7 @@ import (
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/google"
 
+	"github.com/kbroker/kbroker/internal/base/charset"
 	"github.com/kbroker/kbroker/internal/base/objectstore/httpstore"
 )
 
@@ -37,10 +37,12 @@ func fetchToken(ctx context.Context, client *http.Client, path string) (token ht
 // tokenFromFile reads the file each time, so that a rotated key needs no restart.
 func tokenFromFile(ctx context.Context, client *http.Client, path string) (httpstore.Token, error) {
 	content, err := os.ReadFile(path)
+	if err == nil {
+		content, err = charset.Decode(content)
+	}
 	if err != nil {
 		return httpstore.Token{}, err
 	}
-	content = bytes.TrimPrefix(content, []byte("\uFEFF"))
 	var file struct{ Type google.CredentialsType }
 	if json.Unmarshal(content, &file) != nil || file.Type == "" {
 		return httpstore.Token{}, errors.New("it is neither a service account key nor a credential configuration in JSON")

@@ -37,32 +37,31 @@ type Resumable interface {
 	ReportComparison(done, left int64, growing bool)
 }
 
-// progress is the stored state of a verification.
-type progress struct {
-	cleaner.Comparison
-	// Worked is the time that it has taken so far. Waited is for how long its source has not answered.
+// storedState is what survives the interruption of a verification. gob stores the names of the fields, so they are a part of the format.
+type storedState struct {
+	Comparison     cleaner.Comparison
 	Worked, Waited time.Duration
-	// Reloaded is set if the transactions and producers of the log were rebuilt after the last reading.
-	Reloaded bool
+	Reloaded       bool
 }
 
-// progressVersion is the first byte of a stored progress.
-const progressVersion = 1
+// stateVersion is the first byte of a storedState.
+const stateVersion = 1
 
-func (p *progress) encode() ([]byte, error) {
-	out := bytes.NewBuffer([]byte{progressVersion})
-	if err := gob.NewEncoder(out).Encode(p); err != nil {
+func (s *storedState) encode() ([]byte, error) {
+	out := bytes.NewBuffer([]byte{stateVersion})
+	if err := gob.NewEncoder(out).Encode(s); err != nil {
 		return nil, err
 	}
 	return binary.BigEndian.AppendUint32(out.Bytes(), crc32.ChecksumIEEE(out.Bytes())), nil
 }
 
-func (p *progress) decode(data []byte) error {
+func decodeState(data []byte) (s storedState, err error) {
 	end := len(data) - crc32.Size
-	if end < 1 || data[0] != progressVersion || binary.BigEndian.Uint32(data[end:]) != crc32.ChecksumIEEE(data[:end]) {
-		return errors.New("its stored state is missing or damaged")
+	if end < 1 || data[0] != stateVersion || binary.BigEndian.Uint32(data[end:]) != crc32.ChecksumIEEE(data[:end]) {
+		return s, errors.New("its stored state is missing or damaged")
 	}
-	return gob.NewDecoder(bytes.NewReader(data[1:end])).Decode(p)
+	err = gob.NewDecoder(bytes.NewReader(data[1:end])).Decode(&s)
+	return s, err
 }
 
 const (
@@ -74,17 +73,28 @@ const (
 	maxPatience = 15 * time.Minute
 )
 
+// effort is the time that a verification has worked so far, and for how long its source has not answered since.
+type effort struct{ worked, waited time.Duration }
+
+// add counts the time of one request. A wait that ends in an answer counts as work, because a throttle on the leader looks like waiting.
+func (e *effort) add(took time.Duration, answered bool) {
+	e.waited += took
+	if answered {
+		e.worked, e.waited = e.worked+e.waited, 0
+	}
+}
+
 // outwaited reports whether the verification is better begun anew.
-func (p *progress) outwaited() bool { return p.Waited > min(max(p.Worked, minPatience), maxPatience) }
+func (e *effort) outwaited() bool { return e.waited > min(max(e.worked, minPatience), maxPatience) }
 
 // bytesLeft returns how much of a log the readings that are known of have yet to compare.
-func (p *progress) bytesLeft(segs []*segment.Segment) int64 {
-	left := max(0, bytesBelow(segs, p.Below)-bytesBelow(segs, p.Next))
-	if n := len(p.Undecided); n > 0 {
-		left += bytesBelow(segs, p.Undecided[n-1])
+func bytesLeft(c *cleaner.Comparison, segs []*segment.Segment) int64 {
+	left := max(0, bytesBelow(segs, c.Below)-bytesBelow(segs, c.Next))
+	if n := len(c.Undecided); n > 0 {
+		left += bytesBelow(segs, c.Undecided[n-1])
 	}
-	if p.Due {
-		left += bytesBelow(segs, p.DueBelow())
+	if c.Due {
+		left += bytesBelow(segs, c.DueBelow())
 	}
 	return left
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/cleaner"
 	"github.com/kbroker/kbroker/cleaner/coord"
 	"github.com/kbroker/kbroker/internal/base/kept"
 	"github.com/kbroker/kbroker/internal/base/model"
@@ -279,4 +281,19 @@ func TestVerificationCopiesNothingThatTheNextLeaderMayLack(t *testing.T) {
 	kept, end := batchesBelow(batches, 2)
 	require.Equal(t, batches[:len(batches)/3*2], kept)
 	require.EqualValues(t, 2, end)
+}
+
+// The file was written by the code of 0.10.0. A state that does not open costs the copy of everything behind the first gap.
+func TestStoredVerificationOfTheLastReleaseOpens(t *testing.T) {
+	data, err := os.ReadFile("testdata/verification-0.10.0.bin")
+	require.NoError(t, err)
+	got, err := decodeState(data)
+	require.NoError(t, err)
+	require.Equal(t, storedState{Worked: time.Minute, Waited: time.Second, Reloaded: true, Comparison: cleaner.Comparison{
+		Verification: coord.Verification{Source: coord.Replica{ID: 1, Incarnation: 2}, Epoch: 3, First: 4, Stable: 5, Coordinated: true,
+			Due: true, GapsEnd: 6, Next: 7, Below: 8, Undecided: []int64{9}, Doomed: []int64{10}},
+		Changes: []cleaner.Change{{Base: 11, Drop: true, ClearTransactional: true}}, Removals: []int64{12}, Searched: 13,
+		Unsaved:       []cleaner.Value{{Offset: 17, Key: cleaner.KeyDigest{18}}},
+		BytesCompared: 14, RecordsRemoved: 15, ValuesSaved: 16,
+	}}, got)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
+	"github.com/kbroker/kbroker/cleaner/coord"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/protocol"
 	"github.com/kbroker/kbroker/protocol/record"
@@ -23,14 +24,16 @@ const (
 	debugConsumerID = -2
 )
 
-func (v *verification) sourceLeads() bool { return v.Source.ID == v.p.Leader }
+func (v *verification) source() coord.Replica { return v.comparison.Source }
+
+func (v *verification) sourceLeads() bool { return v.source().ID == v.p.Leader }
 
 // LogStart implements cleaner.Source.
 func (v *verification) LogStart() int64 { return v.sourceStart }
 
 // Read implements cleaner.Source.
 func (v *verification) Read(ctx context.Context, from int64) ([]record.Batch, error) {
-	for from = max(from, v.sourceStart); from < v.Below; from = v.sourceStart {
+	for from = max(from, v.sourceStart); from < v.comparison.Below; from = v.sourceStart {
 		a, err := v.fetchAt(ctx, from, model.NoEpoch)
 		if err == nil {
 			v.p.Replica.LogChanged(LogChange{Bytes: len(a.RecordBatches)}) // for the throttle
@@ -90,7 +93,7 @@ func (v *verification) fetchAt(ctx context.Context, offset int64, lastEpoch int3
 		if pause > 0 {
 			continue
 		}
-		if v.stored.IncarnationOn(v.Source.ID) != v.Source.Incarnation {
+		if v.stored.IncarnationOn(v.source().ID) != v.source().Incarnation {
 			return nil, fmt.Errorf("%w: it was removed or is copied anew", errSourceLost)
 		}
 		a, err := v.fetchOnce(ctx, offset, lastEpoch)
@@ -109,11 +112,11 @@ func (v *verification) fetchAt(ctx context.Context, offset int64, lastEpoch int3
 			v.backoff, v.sourceStart, v.committed = 0, a.LogStartOffset, max(v.committed, a.HighWatermark)
 			v.heard = time.Now()
 			return a, nil
-		case !v.sourceLeads() && v.outwaited():
-			return nil, errors.Join(fmt.Errorf("%w: it has sent nothing for %v", errSourceLost, v.Waited.Round(time.Second)), err)
+		case !v.sourceLeads() && v.effort.outwaited():
+			return nil, errors.Join(fmt.Errorf("%w: it has sent nothing for %v", errSourceLost, v.effort.waited.Round(time.Second)), err)
 		case err != nil && v.backoff == 0 && ctx.Err() == nil:
 			v.log.Warn("the source of a verification cannot be fetched from; the verification waits", zap.Stringer("partition", v.p.Name),
-				zap.Int32("source", v.Source.ID), zap.Error(err))
+				zap.Int32("source", v.source().ID), zap.Error(err))
 		}
 		v.backoff = v.m.nextBackoff(v.backoff)
 		pause = v.backoff

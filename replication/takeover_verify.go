@@ -49,10 +49,16 @@ type verification struct {
 	p       *followed
 	stored  Resumable
 	local   *partition.Partition // the reservation keeps it from moving
-	progress
+
+	// These three survive an interruption, as a storedState.
+	comparison cleaner.Comparison
+	effort     effort
+	// reloaded is set if the transactions and producers of the log were rebuilt after the last reading.
+	reloaded bool
+
 	// sourceStart is the source's log start, as last heard. Everything below committed is known to be committed.
 	sourceStart, committed int64
-	// heard is when the source last answered. accounted is the time up to which Worked and Waited are counted.
+	// heard is when the source last answered. accounted is the time up to which the effort is counted.
 	heard, keptUp, reported, accounted, storeDue time.Time
 }
 
@@ -78,7 +84,7 @@ func (v *verification) complete(ctx context.Context, job func(*verification, con
 	if o.kind != done {
 		return o.asError()
 	}
-	v.First, v.accounted = from, time.Now()
+	v.comparison.First, v.accounted = from, time.Now()
 	result := outcomeOf(job(v, ctx))
 	// The mark goes only if the replica still follows in this epoch. withLog also notices a log that the job has taken offline.
 	o = v.p.withLog(func(*partition.Partition) outcome {
@@ -100,35 +106,36 @@ func (v *verification) complete(ctx context.Context, job func(*verification, con
 // begin verifies a log that is about to skip its first gap. The leader becomes the source.
 func (v *verification) begin(ctx context.Context) error {
 	leader := coord.Replica{ID: v.p.Leader, Incarnation: v.stored.IncarnationOn(v.p.Leader)}
-	v.Verification = coord.Trust{Incarnation: v.p.Incarnation}.Verify(leader, v.p.LeaderEpoch, v.local.LastStableOffset(), v.First)
+	trust := coord.Trust{Incarnation: v.p.Incarnation}
+	v.comparison.Verification = trust.Verify(leader, v.p.LeaderEpoch, v.local.LastStableOffset(), v.comparison.First)
 	if err := errors.Join(v.store(), v.stored.SyncUnverified()); err != nil {
 		return err
 	}
 	v.log.Info("the leader has compacted offsets that this replica never saw; it joins the ISR once its log is verified",
-		zap.Stringer("partition", v.p.Name), zap.Int64("from", v.First))
+		zap.Stringer("partition", v.p.Name), zap.Int64("from", v.comparison.First))
 	return v.verify(ctx)
 }
 
 // resume goes on with an interrupted verification, or undoes it (replication.F9).
 func (v *verification) resume(ctx context.Context) error {
-	if v.p.offset <= v.First { // no gap was skipped, and a stored state may be that of an earlier verification
+	if v.p.offset <= v.comparison.First { // no gap was skipped, and a stored state may be that of an earlier verification
 		return v.rewind(ctx)
 	}
 	data, err := v.stored.LoadVerification()
 	if err != nil {
 		return err
 	}
-	var stored progress
-	err = stored.decode(data)
-	if err != nil || stored.First != v.First {
+	stored, err := decodeState(data)
+	if err != nil || stored.Comparison.First != v.comparison.First {
 		v.log.Warn("an interrupted verification cannot be resumed; the log is copied again from its first gap",
-			zap.Stringer("partition", v.p.Name), zap.Int64("from", v.First), zap.Error(err))
+			zap.Stringer("partition", v.p.Name), zap.Int64("from", v.comparison.First), zap.Error(err))
 		return v.rewind(ctx)
 	}
-	v.progress, v.storeDue = stored, time.Now().Add(storeInterval)
-	v.Resume(v.p.LeaderEpoch, v.p.offset)
-	v.log.Info("verification is resumed", zap.Stringer("partition", v.p.Name), zap.Int32("source", v.Source.ID),
-		zap.Int64("log_end", v.p.offset), zap.Int64("compared_up_to", v.Next))
+	v.comparison, v.effort, v.reloaded = stored.Comparison, effort{worked: stored.Worked, waited: stored.Waited}, stored.Reloaded
+	v.storeDue = time.Now().Add(storeInterval)
+	v.comparison.Resume(v.p.LeaderEpoch, v.p.offset)
+	v.log.Info("verification is resumed", zap.Stringer("partition", v.p.Name), zap.Int32("source", v.source().ID),
+		zap.Int64("log_end", v.p.offset), zap.Int64("compared_up_to", v.comparison.Next))
 	return v.verify(ctx)
 }
 
@@ -139,28 +146,29 @@ func (v *verification) rewind(ctx context.Context) error {
 	if _, err := v.listOffset(ctx, latest); err != nil {
 		return err
 	}
-	return v.m.refetchFrom(v.p, v.First).asError()
+	return v.m.refetchFrom(v.p, v.comparison.First).asError()
 }
 
 // verify runs the verification. After an error it stores the work for resume, or drops it if it cannot go on.
 func (v *verification) verify(ctx context.Context) error {
-	v.peer = v.m.o.Peers.Peer(v.Source.ID)
+	v.peer = v.m.o.Peers.Peer(v.source().ID)
 	defer v.peer.Close()
 	err := v.copyAndCompare(ctx)
 	switch {
 	case err == nil:
 		v.p.Replica.LogChanged(LogChange{FlushDue: true}) // the log may have been rolled
 		level := zap.InfoLevel
-		if v.ValuesSaved > 0 {
+		if v.comparison.ValuesSaved > 0 {
 			level = zap.WarnLevel
 		}
-		v.log.Log(level, "log was verified against the leader's", zap.Stringer("partition", v.p.Name), zap.Int32("source", v.Source.ID),
-			zap.Int64("records_removed", v.RecordsRemoved), zap.Int64("values_saved", v.ValuesSaved), zap.Duration("took", v.Worked))
+		v.log.Log(level, "log was verified against the leader's", zap.Stringer("partition", v.p.Name), zap.Int32("source", v.source().ID),
+			zap.Int64("records_removed", v.comparison.RecordsRemoved), zap.Int64("values_saved", v.comparison.ValuesSaved),
+			zap.Duration("took", v.effort.worked))
 		return nil
 	case ctx.Err() != nil || isInterruption(err):
 		return errors.Join(err, v.store())
 	}
-	v.log.Warn("a verification cannot go on", zap.Stringer("partition", v.p.Name), zap.Int32("source", v.Source.ID), zap.Error(err))
+	v.log.Warn("a verification cannot go on", zap.Stringer("partition", v.p.Name), zap.Int32("source", v.source().ID), zap.Error(err))
 	if !v.sourceLeads() {
 		err = errSourceLost // the leader need not check its log for the fault of another replica
 	}
@@ -180,41 +188,41 @@ func isInterruption(err error) bool {
 
 // copyAndCompare copies the source's log up to its high watermark, and then removes what the source no longer has.
 func (v *verification) copyAndCompare(ctx context.Context) error {
-	v.committed = max(v.First+1, v.p.offset) // only committed records are compacted, and only those are copied
+	v.committed = max(v.comparison.First+1, v.p.offset) // only committed records are compacted, and only those are copied
 	for {
 		if err := v.copyPastGaps(ctx); err != nil {
 			return err
 		}
-		if err := v.Comparison.Read(ctx, v.local.By(removal.Verification()), v); err != nil {
-			return fmt.Errorf("verification against the log of broker %d: %w", v.Source.ID, err)
+		if err := v.comparison.Read(ctx, v.local.By(removal.Verification()), v); err != nil {
+			return fmt.Errorf("verification against the log of broker %d: %w", v.source().ID, err)
 		}
-		if again := v.NextReading(); !again {
+		if again := v.comparison.NextReading(); !again {
 			return v.reload()
 		}
-		v.Reloaded = false
+		v.reloaded = false
 	}
 }
 
 // reload rebuilds the transactions and producers of the log. That reads every batch header and cannot be resumed, so an election
 // neither interrupts nor repeats it.
 func (v *verification) reload() error {
-	if v.Reloaded {
+	if v.reloaded {
 		return nil
 	}
-	if err := cleaner.CorrectAborted(v.m.ctx, v.local.By(removal.Verification()), v.First); err != nil {
+	if err := cleaner.CorrectAborted(v.m.ctx, v.local.By(removal.Verification()), v.comparison.First); err != nil {
 		return err
 	}
 	if err := v.local.ReloadProducers(); err != nil {
 		return err
 	}
-	v.Reloaded = true
+	v.reloaded = true
 	return v.store()
 }
 
 // copyPastGaps catches up until that finds no further gap.
 func (v *verification) copyPastGaps(ctx context.Context) error {
-	for end := model.NoOffset; end != v.GapsEnd; {
-		end = v.GapsEnd
+	for end := model.NoOffset; end != v.comparison.GapsEnd; {
+		end = v.comparison.GapsEnd
 		if err := v.catchUp(ctx); err != nil {
 			return err
 		}
@@ -256,7 +264,7 @@ func (v *verification) copyOnce(ctx context.Context) error {
 	a.RecordBatches, next = batchesBelow(a.RecordBatches, v.committed)
 	// A new gap calls for another reading. That is stored before the append, or a crash would leave a gap that nobody compares.
 	if hasGap(a.RecordBatches, end) {
-		if mustStore := v.Skip(next); mustStore {
+		if mustStore := v.comparison.Skip(next); mustStore {
 			if err := v.store(); err != nil {
 				return err
 			}
@@ -314,22 +322,19 @@ func (v *verification) SaveValues(ctx context.Context, batches []record.Batch) e
 	// The fetcher's logger would drop lines.
 	v.m.o.Logger.Warn("values that the leader does not have are saved in a file and removed from this replica; "+
 		"they were deleted or aborted unless that leader is damaged", zap.Stringer("partition", v.p.Name),
-		zap.Int32("source", v.Source.ID), zap.Int("values", values), zap.String("file", path))
+		zap.Int32("source", v.source().ID), zap.Int("values", values), zap.String("file", path))
 	return nil
 }
 
-// account adds the time since its last call to Worked or Waited. It stores and reports the progress when that is due.
+// account adds the time since its last call to the effort. It stores and reports the progress when that is due.
 func (v *verification) account(answered bool) error {
 	now := time.Now()
-	if answered {
-		v.Worked, v.Waited = v.Worked+v.Waited+now.Sub(v.accounted), 0 // a throttle on the leader looks like waiting
-	} else {
-		v.Waited += now.Sub(v.accounted)
-	}
+	v.effort.add(now.Sub(v.accounted), answered)
 	v.accounted = now
 	if now.Sub(v.reported) >= keepUpInterval {
 		v.reported = now
-		v.stored.ReportComparison(v.BytesCompared, v.bytesLeft(v.local.Segments()), v.Due && !v.Coordinated)
+		c := &v.comparison
+		v.stored.ReportComparison(c.BytesCompared, bytesLeft(c, v.local.Segments()), c.Due && !c.Coordinated)
 	}
 	if now.Before(v.storeDue) {
 		return nil
@@ -338,7 +343,8 @@ func (v *verification) account(answered bool) error {
 }
 
 func (v *verification) store() error {
-	data, err := v.encode()
+	state := storedState{Comparison: v.comparison, Worked: v.effort.worked, Waited: v.effort.waited, Reloaded: v.reloaded}
+	data, err := state.encode()
 	if err == nil {
 		err = v.stored.StoreVerification(data)
 	}

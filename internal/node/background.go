@@ -72,7 +72,7 @@ func (n *Node) startBrokerBackground() {
 	}
 }
 
-// compareClocks must follow joinCluster. A node without metadata would believe that it is alone, and trust any clock.
+// compareClocks begins to compare this node's clock with those of its peers.
 func (n *Node) compareClocks() error {
 	n.problems.Add(n.clock.Problems)
 	n.o.Registry.MustRegister(n.clock)

@@ -4,6 +4,8 @@
 //
 //	credentials -> directories -> quorum -> controller -> broker -> coordinators -> registration -> listeners
 //
+// Begin with start in node.go, which says why each step stands where it does, and then read stop.go.
+//
 // Its parts are disks, links, health, monitoring, recovery and dataplane. It also starts controller/membership,
 // security/nodeauth, server/sockets, takeover/live and admin/autobalance. metadata/settings owns its configuration.
 //

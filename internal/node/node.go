@@ -10,6 +10,7 @@ import (
 	mathrand "math/rand/v2"
 	"net"
 	"runtime/debug"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -258,56 +259,103 @@ func (n *Node) releaseStartupMemory() {
 	}
 }
 
+// start runs the steps in order. After a failure, stop undoes those that have run (node.N2).
 func (n *Node) start(ctx context.Context) error {
 	defer n.progress.Watch()()
-	steps := []func() error{
-		n.announce("it is opening its directories, key stores and listeners; if that lasts, check its disks"),
-		func() error { return firststart.Check(n.o.FS, n.o.Config) },
-		n.openAuditLog,
-		n.loadCredentials,
-		n.openDisks,
-		// ports.go explains when the ports open and close.
-		func() error { return n.sockets.Open(&n.o.Config.Node, n.o.Listen, n.o.Reserve) },
-		n.prepareCluster,
-		n.listenForSchemas,
-		n.openLossJournal,
-		n.startConsole,
-		n.banner,
-		n.announce("it is waiting to take over from Apache Kafka's controllers; kbroker takeover status shows the next step"),
-		func() error { return n.takeover.AwaitHandover(ctx, n.serveHandover, n.admitsEarly()) },
-		n.announce("it is reading its metadata log; if that lasts, check the disk of metadata.log.dir"),
-		func() error { n.o.HostName.Save(); return nil },
-		func() error { return n.recovery.Await(ctx) },
-		func() error { return n.recovery.CheckMovedController(ctx) },
-		n.startControl,
-		n.announce("it is looking for the cluster; start the controllers if they have stopped, and check their addresses in its configuration"),
-		func() error { return n.joinCluster(ctx) },
-		func() error { return n.o.HostName.Compare(ctx, n.image().Broker(n.o.Config.Node.ID)) },
-		n.compareClocks,
-	}
+	steps := slices.Concat(n.localSteps(), n.clusterSteps(ctx))
 	if n.o.Config.Node.Broker {
-		steps = append(steps,
-			n.announce(registration.OpeningLogs),
-			n.prepareLogs,
-			func() error { return n.recovery.CheckBroker(ctx, n.image()) },
-			n.openTierStore,
-			n.startBroker,
-			n.reportTierStore,
-			n.announce("it is checking the object store, and goes on without it after a few seconds"),
-			func() error { n.rollback.Await(ctx); return nil },
-			func() error { return n.register(ctx) },
-			func() error { n.broker.AwaitTierVerdict(ctx); return nil },
-			n.announce("it is opening its listeners for clients; if that lasts, check the disk of its key stores"),
-			n.startServer)
+		steps = append(steps, n.brokerSteps(ctx)...)
 	}
 	for _, step := range steps {
 		if err := step(); err != nil {
 			return err
 		}
 	}
+	// No client waits for these. Retry reads the name that Compare has settled, and the background tasks use the broker and its server.
 	n.spawn(n.o.HostName.Retry)
 	n.startBackground()
 	return nil
+}
+
+// localSteps wait for no other node. They come first, so that a mistake on this machine ends the start at once, and not after minutes.
+func (n *Node) localSteps() []func() error {
+	return []func() error{
+		n.announce("it is opening its directories, key stores and listeners; if that lasts, check its disks"),
+		// This comes before anything is created, so that a node that must not begin empty leaves nothing behind (firststart.F3).
+		func() error { return firststart.Check(n.o.FS, n.o.Config) },
+		// Every server is built with these two, and a bad key store is reported before the directories are opened.
+		n.openAuditLog,
+		n.loadCredentials,
+		// The steps below write to the directories, so they need the locks. A second process with the same directories stops here.
+		n.openDisks,
+		// A port in use is reported before the next step writes a cluster id. ports.go explains when the ports open and close.
+		func() error { return n.sockets.Open(&n.o.Config.Node, n.o.Listen, n.o.Reserve) },
+		// This builds the links, health, takeover and recovery, which the console and all later steps use.
+		n.prepareCluster,
+		// The console offers schemas only if this listener exists when it is built.
+		n.listenForSchemas,
+		// The controller and the broker report losses to it from their first moment. Earlier ones show in the first scrape.
+		n.openLossJournal,
+		// From here on a start can wait for a long time, and /readyz has to say for what.
+		n.startConsole,
+		// The addresses are known now, and the person who has started the node sees them even if it then waits.
+		n.banner,
+	}
+}
+
+// clusterSteps end with current metadata.
+func (n *Node) clusterSteps(ctx context.Context) []func() error {
+	return []func() error{
+		n.announce("it is waiting to take over from Apache Kafka's controllers; kbroker takeover status shows the next step"),
+		// The successor of a Kafka controller has no metadata log of its own until the handover has made one.
+		func() error { return n.takeover.AwaitHandover(ctx, n.serveHandover, n.admitsEarly()) },
+		n.announce("it is reading its metadata log; if that lasts, check the disk of metadata.log.dir"),
+		// The steps below tell other nodes this one's address. Had it not saved its name by then, a later start would take it
+		// from the registration, and keep a guess for ever.
+		func() error { n.o.HostName.Save(); return nil },
+		// After kbroker recover, this replaces the metadata log and the cluster id, so nothing may have opened that log yet.
+		func() error { return n.recovery.Await(ctx) },
+		// An open quorum calls the addresses in its log. For the copy of a controller, those are the original cluster's.
+		func() error { return n.recovery.CheckMovedController(ctx) },
+		// The metadata come through the quorum. A voter has to answer before it waits for them, or no majority could form.
+		n.startControl,
+		n.announce("it is looking for the cluster; start the controllers if they have stopped, and check their addresses in its configuration"),
+		// Until this returns, n.image may be empty or out of date, so every step that decides by the metadata follows it.
+		func() error { return n.joinCluster(ctx) },
+		// This reads the broker's previous registration, which register replaces.
+		func() error { return n.o.HostName.Compare(ctx, n.image().Broker(n.o.Config.Node.ID)) },
+		// The metadata name the peers. A node without them would believe that it is alone, and trust any clock.
+		n.compareClocks,
+	}
+}
+
+// brokerSteps end with a broker that serves clients.
+func (n *Node) brokerSteps(ctx context.Context) []func() error {
+	return []func() error{
+		n.announce(registration.OpeningLogs),
+		// The metadata say whether the directories must stay readable for Apache Kafka. That is settled before a log is opened.
+		n.prepareLogs,
+		// startBroker sets aside or deletes the logs that the metadata do not list, so metadata that have gone back in time, or
+		// are another cluster's, are refused first. So is a copy of a broker, which would register in place of the original.
+		func() error { return n.recovery.CheckBroker(ctx, n.image()) },
+		// The broker is built with the store and with the check for a rollback.
+		n.openTierStore,
+		// This subscribes the broker to the metadata, and so begins to open the logs. The broker owns the client that registers it.
+		n.startBroker,
+		// This needs that client, and comes before register so that the first heartbeat describes the store.
+		n.reportTierStore,
+		n.announce("it is checking the object store, and goes on without it after a few seconds"),
+		// Once it is unfenced the broker can lead. By then it should know whether the store has later records than the metadata.
+		func() error { n.rollback.Await(ctx); return nil },
+		// This returns when the logs are open and the broker is unfenced. Until then, it would have to refuse clients.
+		func() error { return n.register(ctx) },
+		// After a restart of the whole cluster, tiered topics refuse writes until it is known that this was no restore. The first
+		// clients should not meet that refusal.
+		func() error { n.broker.AwaitTierVerdict(ctx); return nil },
+		n.announce("it is opening its listeners for clients; if that lasts, check the disk of its key stores"),
+		// Clients are admitted last, when every API can be served (node.N1).
+		n.startServer,
+	}
 }
 
 // announce returns a step that describes the following ones to the operator.

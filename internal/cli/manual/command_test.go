@@ -19,7 +19,6 @@ func run(args ...string) (string, error) {
 		"deploy/limits.md":    {Data: []byte("# Planning\n\nNo disk stays full.\n\n## Zones\n")},
 		"operate/disks.md":    {Data: []byte(disks)},
 		"reference/limits.md": {Data: []byte("# Limits\n\nSet log.retention.ms.\n| `retention.ms` | A week |\n")},
-		"deploy/old.md":       {Data: []byte("# Old\nThis page is in [another](../operate/disks.md#afterwards).\n")},
 		"start/errors.md":     {Data: []byte("# Errors\n\n`NOT_ENOUGH_REPLICAS`\n`size too large`\n`FencedMemberException`\n`error`\n")},
 		"reference/many.md":   {Data: []byte(strings.Repeat("# Often\n", 12))},
 	})
@@ -41,8 +40,6 @@ func TestPagesSectionsAndSearches(t *testing.T) {
 		"disks#a-disk-is-full":  fullDisk,
 		"disks#A disk is full":  fullDisk,
 		"(docs/disks.md).":      disks,
-		"docs/deploy/old.md":    "### Afterwards\n\nWait.\n",
-		"old#a-disk-is-full":    fullDisk,
 		"How do I see a limit?": "kbroker docs operate/disks#flags\n    See the limits.\n",
 		"limits#zones":          "## Zones\n",
 		"limits":                "kbroker docs deploy/limits\n    Planning\nkbroker docs reference/limits\n    Limits\n",

@@ -36,7 +36,7 @@ func Run(t *testing.T, source, root string) {
 // IsPublic reports whether other modules may rely on the package in a directory.
 func IsPublic(dir string) bool {
 	top, _, _ := strings.Cut(dir, "/")
-	return dir == "test/kbrokertest" || top != "internal" && top != "cmd" && top != "test"
+	return dir == "test/kbrokertest" || (top != "internal" && top != "cmd" && top != "test")
 }
 
 func copyExamples(t *testing.T, source fs.FS, module string) {

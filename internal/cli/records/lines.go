@@ -35,7 +35,7 @@ func unescapeSeparator(s string) []byte {
 type lineReader struct {
 	in        io.Reader
 	delimiter []byte
-	json      bool // JSON has no zero bytes, and no line of it begins with a byte order mark on purpose
+	json      bool // JSON begins with ASCII, and no line of it begins with a byte order mark on purpose
 	skipBlank bool
 	warnf     func(string, ...any) // may be nil
 
@@ -77,7 +77,7 @@ func (l *lineReader) scan() ([]byte, error) {
 		return nil, fmt.Errorf("input: %w", err)
 	case l.utf16 && bytes.ContainsAny(line, "\x00\ufffd"):
 		return nil, errors.New(`the input begins as UTF-16 but is not; convert it to UTF-8, or keep its bytes with --delimiter '\n'`)
-	case l.json && l.number == 1 && bytes.IndexByte(line, 0) >= 0:
+	case l.json && l.number == 1 && bytes.IndexByte(line[:min(2, len(line))], 0) >= 0: // The parser would only name the zero byte.
 		return nil, charset.ErrNotText
 	case l.json:
 		return bytes.TrimPrefix(line, []byte(charset.Mark)), nil

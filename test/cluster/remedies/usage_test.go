@@ -234,6 +234,7 @@ func correctLargeInputs(s *harness.Story) {
 
 	m := s.Terminal()
 	s.CreateTopic("many", 51, 1)
+	s.MustRun("topic alter many --config min.insync.replicas=1") // Otherwise a warning would precede the JSON.
 	m.TypeIn(harness.TypedLine{Line: plan, Code: 0, Says: "and 1 more; --json lists all"})
 	require.Contains(s, m.Screen, "--json writes the plan for kbroker reassign start")
 	m.TypeIn(harness.TypedLine{Line: "reassign start - <<< " + s.MustRun(plan+" --json"), Code: 0, Says: "moved 51 partitions"})

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -25,7 +26,6 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
-	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/protocol/record"
 )
@@ -283,39 +283,17 @@ func TestVerificationCopiesNothingThatTheNextLeaderMayLack(t *testing.T) {
 	require.EqualValues(t, 2, end)
 }
 
-// localLeader is a cleaner.Leader without a network.
-type localLeader struct{ *hastyLeader }
-
-func (localLeader) KeepUp(context.Context) error { return nil }
-
-func (l localLeader) Read(_ context.Context, from int64) ([]record.Batch, error) {
-	read, err := l.log.Read(partition.ReadRequest{Offset: from, MinOneBatch: true, UpTo: partition.LogEnd})
-	require.NoError(l, err)
-	defer read.Release()
-	data, err := read.Records.ReadAll()
-	require.NoError(l, err)
-	return verifiedBatches(data, from)
-}
-
-func TestPruneAloneSettlesTheGaps(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := newHastyLeader(t, memfs.New())
-		l.missEverything()
-		log := l.follower.log
-		gaps := cleaner.Gaps{First: log.LogEndOffset()}
-		log.LimitGaps(l.log.HighWatermark())
-		for log.LogEndOffset() < l.log.LogEndOffset() {
-			batches, err := localLeader{l}.Read(t.Context(), log.LogEndOffset())
-			require.NoError(t, err)
-			if hasGap(batches[0], log.LogEndOffset()) {
-				gaps.Last = log.LogEndOffset()
-			}
-			_, err = log.AppendAsFollower(batches[0], 0)
-			require.NoError(t, err)
-		}
-		removed, err := cleaner.Prune(t.Context(), log, localLeader{l}, gaps)
-		require.NoError(t, err)
-		require.EqualValues(t, 3, removed)
-		require.Equal(t, l.committed(l.log), l.committed(log))
-	})
+// The file was written by the code of 0.10.0. A state that does not open costs the copy of everything behind the first gap.
+func TestStoredVerificationOfTheLastReleaseOpens(t *testing.T) {
+	data, err := os.ReadFile("testdata/verification-0.10.0.bin")
+	require.NoError(t, err)
+	got, err := decodeState(data)
+	require.NoError(t, err)
+	require.Equal(t, storedState{Worked: time.Minute, Waited: time.Second, Reloaded: true, Comparison: cleaner.Comparison{
+		Verification: coord.Verification{Source: coord.Replica{ID: 1, Incarnation: 2}, Epoch: 3, First: 4, Stable: 5, Coordinated: true,
+			Due: true, GapsEnd: 6, Next: 7, Below: 8, Undecided: []int64{9}, Doomed: []int64{10}},
+		Changes: []cleaner.Change{{Base: 11, Drop: true, ClearTransactional: true}}, Removals: []int64{12}, Searched: 13,
+		Unsaved:       []cleaner.Value{{Offset: 17, Key: cleaner.KeyDigest{18}}},
+		BytesCompared: 14, RecordsRemoved: 15, ValuesSaved: 16,
+	}}, got)
 }

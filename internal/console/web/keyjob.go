@@ -68,7 +68,7 @@ type keyJobStatus struct {
 	Replicas  int                          `json:"replicas"`
 	Compacted int                          `json:"compacted"`
 	Obstacles []compaction.ErasureObstacle `json:"obstacles,omitempty"`
-	Receipt   any                          `json:"receipt,omitempty"`
+	Receipt   *keys.Receipt                `json:"receipt,omitempty"`
 	Error     string                       `json:"error,omitempty"`
 }
 
@@ -164,7 +164,7 @@ func (j *keyJob) erase(ctx context.Context) *keyJobStatus {
 		return &keyJobStatus{State: stateFailed, Error: fmt.Sprint("the erasure has not finished, and values may remain: ", explain(err)),
 			Obstacles: rc.Obstacles}
 	}
-	return &keyJobStatus{State: stateDone, Receipt: rc.Document()}
+	return &keyJobStatus{State: stateDone, Receipt: rc}
 }
 
 // stopIf stops the job if it is in one of the states, and reports that.

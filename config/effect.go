@@ -51,18 +51,6 @@ func (c *Config) DynamicWithoutEffect() []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
-// RefusedAtLevelZero describes a valid dynamic broker config that nodes of kbroker.version 0 refuse, or returns "". Such a node
-// would drop all its dynamic configs, retention included, so the value must not be stored while one may run.
-func (c *Config) RefusedAtLevelZero(configs map[string]string) string {
-	if strings.HasSuffix(strings.TrimSpace(configs[maxPerIPOverrides]), ",") {
-		return "Trailing commas in " + maxPerIPOverrides
-	}
-	if c.setsSmallestDedupeBuffer(configs) {
-		return "Dedupe buffers of exactly 1 MB per cleaner thread"
-	}
-	return ""
-}
-
 const dedupeBuffer, cleanerThreads = "log.cleaner.dedupe.buffer.size", "log.cleaner.threads"
 
 // setsSmallestDedupeBuffer reports whether configs, on top of c, leave exactly 1 MiB for each cleaner thread.

@@ -48,13 +48,6 @@ func TestIneffectiveChangeIsRefusedButStoredValueBlocksNothing(t *testing.T) {
 	require.NoError(t, Default().ValidateBroker(map[string]string{"metric.reporters": ""}, false))
 }
 
-func TestValuesRefusedAtLevelZero(t *testing.T) {
-	c := Default()
-	require.NotEmpty(t, c.RefusedAtLevelZero(map[string]string{"log.cleaner.threads": "128"}))
-	require.NotEmpty(t, c.RefusedAtLevelZero(map[string]string{maxPerIPOverrides: "a:1, "}))
-	require.Empty(t, c.RefusedAtLevelZero(map[string]string{"log.cleaner.threads": "127", maxPerIPOverrides: "a:1"}))
-}
-
 func TestTrailingCommaDoesNotHideALockout(t *testing.T) {
 	require.ErrorContains(t, Default().ValidateBroker(map[string]string{maxPerIP: "0", maxPerIPOverrides: "a:0,"}, false), "every client out")
 }

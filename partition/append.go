@@ -10,7 +10,6 @@ import (
 
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/base/syncmarker"
 	"github.com/kbroker/kbroker/partition/producer"
 	"github.com/kbroker/kbroker/protocol/record"
 )
@@ -154,9 +153,7 @@ func (p *Partition) AppendMarker(m model.Marker, leaderEpoch int32) (AppendResul
 		return res, err
 	}
 	known := p.producers.count()
-	if !syncmarker.Is(m) { // That belongs to no producer.
-		p.producers.addMarker(&pm)
-	}
+	p.producers.addMarker(&pm)
 	p.synced.noteBatch(b)
 	p.publishEndLocked(b.NextOffset(), false, known)
 	res.FirstOffset, res.LastOffset, res.LogStartOffset = b.BaseOffset(), b.LastOffset(), p.LogStartOffset()

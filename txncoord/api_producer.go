@@ -133,14 +133,5 @@ func (c *Coordinator) end(ctx context.Context, req *endRequest) (coordinator.Pro
 		req.askFirst = false
 		p, err = c.assignProducer(ctx, req.id, op)
 	}
-	if open, ok := errors.AsType[unsyncedError](err); ok {
-		req.prepared, err = c.prepareCommit(ctx, req.id, open)
-		if err == nil {
-			p, err = c.assignProducer(ctx, req.id, op)
-		}
-	}
-	if err == nil && req.aborted {
-		return p, kerr.ProducerFenced
-	}
 	return p, err
 }

@@ -27,7 +27,7 @@ type ClientOptions struct {
 	// Timeout returns the time limit for one call of Join.
 	Timeout func() time.Duration
 	// Batching reports whether joins may share a request. That needs coordinators that work on the joins of a request at the same
-	// time, which those of 0.4.0 and before do not. Nil means no.
+	// time, which only kbroker's are known to do. Nil means no.
 	Batching func() bool
 }
 

@@ -21,8 +21,8 @@ type ProducerIDs interface {
 	NextProducerID(ctx context.Context) (int64, error)
 }
 
-// Options configures a Coordinator. All fields but Led, PreferredLeader, Budget, NodeID, Standalone, AdmitID, Scheduler, ClockTrusted,
-// Fenced and Durability are required.
+// Options configures a Coordinator. All fields but Led, PreferredLeader, Budget, NodeID, Standalone, AdmitID, Scheduler, ClockTrusted
+// and Fenced are required.
 type Options struct {
 	Log    coordinator.Log
 	Config config.Transactions
@@ -51,8 +51,6 @@ type Options struct {
 	ClockTrusted func(now time.Time) bool
 	// Fenced reports whether one of the partitions knows a later epoch of a producer. After an error the producer retries. Nil asks none.
 	Fenced func(ctx context.Context, producerID int64, epoch int16, partitions []model.TopicPartition) (bool, error)
-	// Durability may be nil if no topic syncs its records.
-	Durability Durability
 }
 
 // bytesPerEstimated is what transactional ids take of the Budget for each byte of their estimate. When one of three brokers stops, the
@@ -114,7 +112,6 @@ func (c *Coordinator) newShard(partition int32, timers *coordinator.Timers) *Sha
 		Abandon: func() { c.sender.abandon(partition) },
 	}, timers)
 	s.memory = c.memory.Partition(partition)
-	s.durability = c.o.Durability
 	if c.o.Fenced != nil {
 		s.watch = c.inheritedChecks.AddAt
 	}

@@ -20,8 +20,6 @@ type Decision struct {
 	Commit     bool
 	Version    int16
 	Partitions []model.TopicPartition
-	// unsynced are those of the partitions that also get a sync marker, sorted.
-	unsynced []model.TopicPartition
 }
 
 // decide writes the outcome of a transaction, and delivers it only once that record is committed (txncoord.T1). Say that partition x got
@@ -56,7 +54,6 @@ func (s *Shard) deliver(e *entry) {
 	}
 	s.o.Deliver(Decision{
 		TransactionalID: e.id, Producer: e.producer, Commit: e.state == PrepareCommit, Version: e.version, Partitions: e.partitions,
-		unsynced: s.needSyncMarkers(e),
 	})
 }
 
@@ -74,7 +71,7 @@ func (s *Shard) Complete(now time.Time, id string, p coordinator.Producer) coord
 	t.producer, t.nextID, t.partitions = e.identity(), model.NoProducerID, nil
 	s.o.Stats.completed(t.state)
 	if u := e.upcoming; u != nil && t.check(u.producer) == nil {
-		return s.write(id, t, s.withJoined(t, u.partitions, epochBump, now))
+		return s.write(id, t, t.withPartitions(u.partitions, epochBump, now.UnixMilli()))
 	}
 	return s.write(id, t)
 }

@@ -56,7 +56,6 @@
 //	markers                     markersender.go, markerrequest.go
 //	a leader's side of a join   client.go, joinsender.go
 //	after a restore             inherited.go
-//	beside release 0.5.0        synced.go
 //
 // # Locks
 //
@@ -78,8 +77,6 @@
 //	txncoord.T6  A transaction that a load has found open is committed only after Options.Fenced has found no later epoch of its
 //	             producer, and is aborted as soon as that finds one (inherited.go).
 //	txncoord.T7  A join shares a request only with joins that are likely to take as long (joinsender.go).
-//	txncoord.T8  At kbroker.version 5, a transaction that includes a synced topic is committed only after its other partitions have
-//	             synced, and only if none of them may have lost records. It is complete once its markers are durable too (synced.go).
 //
 // A comment that begins with "mutant:" marks a line that a test switches off, to show that the rule is needed.
 package txncoord

@@ -44,9 +44,6 @@ type world struct {
 	hold chan struct{}
 	// fenced is Options.Fenced.
 	fenced func(context.Context, int64, int16, []model.TopicPartition) (bool, error)
-	// These are the answers of Options.Durability.
-	syncedOffsets bool
-	lossEpoch     int32
 }
 
 type mark struct {
@@ -149,7 +146,7 @@ func (w *world) start(t *testing.T, leaderEpoch int32) *lab {
 	core, logs := observer.New(zap.WarnLevel)
 	c, err := New(Options{
 		Log: w.log, Config: cfg.Transactions, Partitions: func() int32 { return 1 }, ProducerIDs: w, Leaders: w, Markers: w, Logger: zap.New(core),
-		Version: func() int16 { w.mu.Lock(); defer w.mu.Unlock(); return w.version }, Fenced: w.fenced, Durability: w,
+		Version: func() int16 { w.mu.Lock(); defer w.mu.Unlock(); return w.version }, Fenced: w.fenced,
 	})
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())

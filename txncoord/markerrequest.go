@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/base/syncmarker"
 )
 
 // markersVersion is the first version of WriteTxnMarkers that carries the transaction version (KIP-1228).
@@ -36,15 +35,9 @@ func markerCodes(resp *kmsg.WriteTxnMarkersResponse) map[markerKey]int16 {
 }
 
 // markersRequest names each transaction once, with all its partitions at the broker. A producer has one transaction at a time,
-// so its id tells them apart. The sync marker comes last, so that one in each partition serves all transactions of the request.
+// so its id tells them apart.
 func markersRequest(items []pendingMarker) *kmsg.WriteTxnMarkersRequest {
-	var unsynced []model.TopicPartition
-	for _, it := range items {
-		if it.syncs() {
-			unsynced = append(unsynced, it.tp)
-		}
-	}
-	items = slices.DeleteFunc(slices.Clone(items), pendingMarker.onlySyncs)
+	items = slices.Clone(items)
 	slices.SortFunc(items, func(a, b pendingMarker) int {
 		return cmp.Or(cmp.Compare(a.Producer.ID, b.Producer.ID), comparePartitions(a.tp, b.tp))
 	})
@@ -59,20 +52,7 @@ func markersRequest(items []pendingMarker) *kmsg.WriteTxnMarkersRequest {
 		}
 		addPartition(&req.Markers[len(req.Markers)-1], it.tp)
 	}
-	if len(unsynced) > 0 {
-		req.Markers = append(req.Markers, syncMarkerFor(unsynced))
-	}
 	return req
-}
-
-func syncMarkerFor(partitions []model.TopicPartition) kmsg.WriteTxnMarkersRequestMarker {
-	m, marker := kmsg.NewWriteTxnMarkersRequestMarker(), syncmarker.Marker()
-	m.ProducerID, m.ProducerEpoch, m.CoordinatorEpoch = marker.ProducerID, marker.ProducerEpoch, marker.CoordinatorEpoch
-	slices.SortFunc(partitions, comparePartitions)
-	for _, tp := range slices.Compact(partitions) {
-		addPartition(&m, tp)
-	}
-	return m
 }
 
 // addPartition must be called in the order of the topics.

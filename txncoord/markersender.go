@@ -55,15 +55,10 @@ type delivery struct {
 	// generation is the generation of home when the delivery began. A partition that is lost and regained delivers again.
 	generation uint64
 	began      time.Time
-	// written is set for a delivery of nothing but sync markers, which precedes the decision. It is woken when all are committed.
-	written loop.Hint
 
 	// The sender's lock guards these.
 	unwritten int
 	warnAt    time.Time
-	withdrawn bool
-	// synced has the partitions that are done, if written is set.
-	synced []model.TopicPartition
 }
 
 // pendingMarker is the marker of a delivery for one partition. Without a topic it stands for a retry of the completion.
@@ -71,15 +66,6 @@ type pendingMarker struct {
 	*delivery
 	tp      model.TopicPartition
 	retryAt time.Time
-}
-
-// onlySyncs reports whether the partition gets no marker of the transaction itself.
-func (m pendingMarker) onlySyncs() bool { return m.written != nil }
-
-// syncs reports whether the partition gets a sync marker.
-func (m pendingMarker) syncs() bool {
-	_, found := slices.BinarySearchFunc(m.unsynced, m.tp, comparePartitions)
-	return found
 }
 
 // markerSender sends markers until each partition has written its marker or is deleted (txncoord.T5). It never gives up, however long a
@@ -162,21 +148,6 @@ func (s *markerSender) send(d *delivery) {
 	s.route(markers)
 }
 
-// withdraw ends the retries of a delivery of sync markers, and returns the partitions that have not committed theirs.
-func (s *markerSender) withdraw(d *delivery) (missing []model.TopicPartition) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	d.withdrawn = true
-	if d.unwritten == 0 {
-		return nil
-	}
-	slices.SortFunc(d.synced, comparePartitions)
-	return slices.DeleteFunc(slices.Clone(d.Partitions), func(tp model.TopicPartition) bool {
-		_, found := slices.BinarySearchFunc(d.synced, tp, comparePartitions)
-		return found
-	})
-}
-
 // isCurrent reports whether this broker has led the home partition of d ever since d began.
 func (s *markerSender) isCurrent(d *delivery) bool {
 	s.mu.Lock()
@@ -189,8 +160,8 @@ func (s *markerSender) route(markers []pendingMarker) {
 	var unneeded []pendingMarker
 	s.mu.Lock()
 	for _, m := range markers {
-		if s.mu.closed || m.withdrawn || m.generation != s.mu.generations[m.home] {
-			s.mu.pending-- // the next coordinator or the next attempt to commit delivers it
+		if s.mu.closed || m.generation != s.mu.generations[m.home] {
+			s.mu.pending-- // the next coordinator delivers it
 			s.stuck.End(m.delivery)
 			continue
 		}
@@ -235,7 +206,7 @@ func (s *markerSender) retryLocked(m pendingMarker, cause error) {
 	m.retryAt = now.Add(min(age/backoffDivisor, maxMarkerRetry))
 	s.mu.retries = append(s.mu.retries, m)
 	s.retryHint.Wake()
-	if age < stuckAfter || m.onlySyncs() {
+	if age < stuckAfter {
 		return
 	}
 	advice := "bring the partition's replicas back, elect an unclean leader, or delete its topic"
@@ -280,9 +251,6 @@ func (s *markerSender) finish(markers []pendingMarker) {
 	s.mu.Lock()
 	s.mu.pending -= len(markers)
 	for _, m := range markers {
-		if m.onlySyncs() {
-			m.synced = append(m.synced, m.tp)
-		}
 		m.unwritten--
 		if m.unwritten == 0 {
 			delivered = append(delivered, m.delivery)
@@ -290,10 +258,6 @@ func (s *markerSender) finish(markers []pendingMarker) {
 	}
 	s.mu.Unlock()
 	for _, d := range delivered {
-		if d.written != nil {
-			d.written.Wake()
-			continue
-		}
 		s.stuck.End(d)
 		s.complete(d)
 	}
@@ -346,22 +310,16 @@ func (s *markerSender) sendBatch(broker int32, batch []pendingMarker) {
 	s.finish(written)
 }
 
-// outcome returns nil if a response shows that the partition needs nothing more. A marker and its sync marker must succeed in the
-// same request, because a power failure between two requests could take the first.
+// outcome returns nil if a response shows that the partition needs nothing more.
 func (s *markerSender) outcome(m pendingMarker, codes map[markerKey]int16) error {
-	answerFor := func(producerID int64) error {
-		if code, ok := codes[markerKey{producerID, m.tp}]; ok {
-			return kerr.ErrorForCode(code)
-		}
-		return errNoAnswer
+	err := errNoAnswer
+	if code, ok := codes[markerKey{m.Producer.ID, m.tp}]; ok {
+		err = kerr.ErrorForCode(code)
 	}
-	if err := answerFor(m.Producer.ID); !m.onlySyncs() && !s.isWritten(m, err) {
-		return err
+	if s.isWritten(m, err) {
+		return nil
 	}
-	if m.syncs() {
-		return answerFor(model.NoProducerID)
-	}
-	return nil
+	return err
 }
 
 // isWritten reports whether an answer shows that the partition has the marker. A newer producer epoch shows it too: it belongs to a

@@ -39,7 +39,7 @@ func (s *Shard) addPartitions(now time.Time, id string, p coordinator.Producer, 
 	if e.state == Ongoing && !anyNew { // The answer still waits until the record that has added them is committed.
 		return coordinator.Result{}, nil
 	}
-	return s.write(id, s.withJoined(e.txn, tps, version, now)), nil
+	return s.write(id, e.withPartitions(tps, version, now.UnixMilli())), nil
 }
 
 // queueForNext remembers an early request, so that the next transaction begins in the batch that completes this one. That saves the

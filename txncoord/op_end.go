@@ -1,7 +1,6 @@
 package txncoord
 
 import (
-	"errors"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -19,10 +18,6 @@ type endRequest struct {
 	version int16
 	// askFirst refuses the commit of an inherited transaction with an inheritedError.
 	askFirst bool
-	// prepared is set when the request is repeated after an unsyncedError.
-	prepared preparedCommit
-	// aborted is a result. It is set if the transaction was aborted instead of committed, as after its timeout.
-	aborted bool
 }
 
 func (r *endRequest) decision() State {
@@ -32,24 +27,13 @@ func (r *endRequest) decision() State {
 	return PrepareAbort
 }
 
-// end decides a transaction and returns the producer id and epoch that the client continues with. An ordinary commit passes the two
-// checks at its beginning: inherited.go and synced.go have their cases.
+// end decides a transaction and returns the producer id and epoch that the client continues with. An ordinary commit passes the
+// check at its beginning, whose case is in inherited.go.
 func (s *Shard) end(now time.Time, req *endRequest, fresh int64) (coordinator.Result, coordinator.Producer, error) {
 	e := s.ids[req.id]
 	commitsOpen := req.commit && e != nil && e.state == Ongoing && e.producer == req.producer
 	if commitsOpen && e.inherited && req.askFirst {
 		return refuse(inheritedError{e.producer, e.partitions})
-	}
-	if commitsOpen {
-		err := s.checkDurable(e, req.prepared)
-		if errors.Is(err, kerr.TransactionAbortable) && req.version < epochBump { // The client may not know that error.
-			req.aborted = true
-			return s.fence(now, e), coordinator.Producer{}, nil
-		}
-		if err != nil {
-			return refuse(err)
-		}
-		e.notMixed = len(req.prepared.synced) == 0
 	}
 	if req.version < epochBump {
 		return s.endPlain(now, req)

@@ -21,11 +21,8 @@ const (
 	taggedValueVersion int16 = 1
 )
 
-// lastEpochTag is Kafka's field LastProducerEpoch (KAFKA-20357), which kmsg does not have. Kafka 4.4 and kbroker 0.6.0 skip it.
+// lastEpochTag is Kafka's field LastProducerEpoch (KAFKA-20357), which kmsg does not have. Kafka 4.4 skips it.
 const lastEpochTag = 4
-
-// lossEpochsTag is kbroker's own field of a value. It holds txn.lossEpochs. Apache Kafka ignores it.
-const lossEpochsTag = 0x6b62
 
 // errRecord marks a record that cannot be read.
 var errRecord = errors.New("unreadable transaction record")
@@ -65,10 +62,6 @@ func (t *txn) encode(tagged bool) []byte {
 	}
 	if tagged && t.lastEpoch != model.NoProducerEpoch {
 		v.UnknownTags.Set(lastEpochTag, binary.BigEndian.AppendUint16(nil, uint16(t.lastEpoch)))
-	}
-	if tagged && t.lossEpochs != nil {
-		epochs, _ := binary.Append(nil, binary.BigEndian, t.lossEpochs) // It fails only for types without a fixed size.
-		v.UnknownTags.Set(lossEpochsTag, epochs)
 	}
 	v.ProducerID, v.ProducerEpoch, v.TimeoutMillis = t.producer.ID, t.producer.Epoch, t.timeoutMs
 	v.State = kmsg.TransactionState(t.state)
@@ -117,10 +110,6 @@ func decodeValue(b []byte) (*txn, error) {
 	v.UnknownTags.Each(func(tag uint32, value []byte) {
 		if tag == lastEpochTag && len(value) == 2 {
 			t.lastEpoch = int16(binary.BigEndian.Uint16(value))
-		}
-		if tag == lossEpochsTag && len(value) == 4*len(t.partitions) {
-			t.lossEpochs = make([]int32, len(t.partitions))
-			_, _ = binary.Decode(value, binary.BigEndian, t.lossEpochs) // The length is right.
 		}
 	})
 	return t, nil

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/coordinator"
@@ -33,12 +34,21 @@ func TestRecordsAreKafkas(t *testing.T) {
 		hex.EncodeToString(idle.encode(false)), "without a transaction the list is null")
 }
 
+func TestStoredLossEpochsAreSkipped(t *testing.T) {
+	v := kmsg.NewTxnMetadataValue()
+	require.NoError(t, v.ReadFrom(sample().encode(true)))
+	v.UnknownTags.Set(0x6b62, make([]byte, 4*len(sample().partitions)))
+	got, err := decodeValue(v.AppendTo(nil))
+	require.NoError(t, err)
+	require.Equal(t, sample(), got)
+}
+
 // Kafka needs tagged fields in ascending order.
 func TestLastEpochIsATaggedField(t *testing.T) {
 	tx := sample()
-	tx.lastEpoch, tx.lossEpochs = 2, []int32{0, 0, 1}
+	tx.lastEpoch = 2
 	for range 20 {
-		require.Contains(t, hex.EncodeToString(tx.encode(true)), "02"+"02"+"0002"+"04"+"02"+"0002"+"e2d601"+"0c")
+		require.Contains(t, hex.EncodeToString(tx.encode(true)), "02"+"02"+"0002"+"04"+"02"+"0002")
 	}
 	got, err := decodeValue(tx.encode(true))
 	require.NoError(t, err)

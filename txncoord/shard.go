@@ -44,8 +44,6 @@ type Shard struct {
 	expiring []string
 	// watch, unless it is nil, schedules the first check of an inherited transaction. It does not block.
 	watch func(id string, at time.Time)
-	// durability may be nil.
-	durability Durability
 	// memory counts the estimated bytes of the ids. It may be nil.
 	memory *coordinator.PartitionMemory
 }
@@ -62,8 +60,6 @@ type entry struct {
 	upcoming *upcoming
 	// inherited is set while the transaction is open that the load has found.
 	inherited bool
-	// notMixed is set if the last commit was found to need no sync markers. After a load that is no longer known.
-	notMixed bool
 }
 
 var _ coordinator.Shard = (*Shard)(nil)

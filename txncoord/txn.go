@@ -66,8 +66,6 @@ type txn struct {
 	timeoutMs          int32
 	// partitions are those of the transaction, sorted.
 	partitions []model.TopicPartition
-	// lossEpochs has the Durability.LossEpoch with which each partition has joined an open transaction. It is nil if all are 0.
-	lossEpochs []int32
 	// startedMs is when the transaction began, -1 when there is none; updatedMs when anything was last written.
 	startedMs, updatedMs int64
 	// version is the transaction version of the client that last changed the transaction.
@@ -85,10 +83,10 @@ func (t *txn) idleSince(ms int64) bool {
 	return t.state != Ongoing && !t.state.decided() && t.updatedMs <= ms
 }
 
-// next returns a copy in the new state, with the previous producer id and the time updated. It has no loss epochs.
+// next returns a copy in the new state, with the previous producer id and the time updated.
 func (t *txn) next(to State, nowMs int64) *txn {
 	n := *t
-	n.previousID, n.state, n.updatedMs, n.lossEpochs = t.producer.ID, to, nowMs, nil
+	n.previousID, n.state, n.updatedMs = t.producer.ID, to, nowMs
 	return &n
 }
 

@@ -128,7 +128,7 @@ func TestThinnedRunsAreNeverEarlyAndHardlyLate(t *testing.T) {
 // G12
 func TestLateCommitIsNotHiddenByALaterRelease(t *testing.T) {
 	var rules GroupRules
-	r := rules.Committed(Reading{}, Commit{From: 5, To: 30, NowMs: 200, Late: true, Graded: true}, Removed{Below: 2, ReleasedMs: 50})
+	r := rules.Committed(Reading{}, Commit{From: 5, To: 30, NowMs: 200, Late: true}, Removed{Below: 2, ReleasedMs: 50})
 	require.Zero(t, rules.Judge(r, 30, Removed{Below: 20, ReleasedMs: 300, ExposedMs: 90, PreviousMs: 50}).MissedMs)
 	r = rules.Judge(r, 30, Removed{Below: 20, ReleasedMs: 300, ExposedMs: 90, PreviousMs: 100})
 	require.Equal(t, []any{int64(5), true}, []any{r.MissedFrom, r.Doubtful})

@@ -216,7 +216,7 @@ func (w *groupWorld) move(j int, to int64) {
 	if c.offset < 0 {
 		c.began = w.now
 	}
-	commit := Commit{From: c.offset, To: to, NowMs: w.now, Late: true, Graded: true, CompactedBelow: w.brokers[known.leader].cleanUpTo}
+	commit := Commit{From: c.offset, To: to, NowMs: w.now, Late: true, CompactedBelow: w.brokers[known.leader].cleanUpTo}
 	c.reading = w.rules.Committed(c.reading, commit, known.Removed)
 	c.offset = to
 	g.next, g.inTransaction = &c, w.rng.IntN(2) == 0

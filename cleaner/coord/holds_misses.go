@@ -91,7 +91,7 @@ func (r *Reading) move(c Commit) {
 			}
 			r.LateMs = c.NowMs
 		}
-	case c.To < c.From && c.Graded:
+	case c.To < c.From:
 		r.Floor = c.CompactedBelow
 		r.Doubtful = r.MissedMs != 0 && !r.Resumed
 		if r.RewoundMs == 0 {
@@ -106,9 +106,7 @@ type Commit struct {
 	// Late is set if a tombstone at or above From is past the group's deadline. It may be gone by a permit that the
 	// coordinator has not heard of yet (G12).
 	Late bool
-	// Graded is set if the fields of a Reading from Floor on can be stored. CompactedBelow is the offset after the last tombstone
-	// that the leader has compacted.
-	Graded         bool
+	// CompactedBelow is the offset after the last tombstone that the leader has compacted.
 	CompactedBelow int64
 }
 
@@ -124,9 +122,6 @@ func (g GroupRules) Committed(r Reading, c Commit, gone Removed) Reading {
 		r.move(c)
 	}
 	// What no longer matters is cleared, so that a group which keeps up stores nothing.
-	if !c.Graded {
-		r.Floor, r.Doubtful, r.Resumed = 0, false, false
-	}
 	if c.To >= r.Floor {
 		r.Floor = 0
 	}

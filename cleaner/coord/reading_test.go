@@ -47,7 +47,7 @@ func TestRewindIsHarmlessOnceTheTombstonesAreAppliedAndTheValuesGone(t *testing.
 
 func TestWhatACommitStoresAboutAGroup(t *testing.T) {
 	move := func(from, to int64) Commit {
-		return Commit{From: from, To: to, NowMs: 700, Graded: true, CompactedBelow: 15}
+		return Commit{From: from, To: to, NowMs: 700, CompactedBelow: 15}
 	}
 	late := Commit{From: 20, To: 40, NowMs: 700, Late: true}
 	for name, c := range map[string]struct {

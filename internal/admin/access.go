@@ -13,7 +13,6 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/identity"
 	"github.com/kbroker/kbroker/internal/base/lists"
-	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/security/authorizer"
 	"github.com/kbroker/kbroker/protocol/private"
 )
@@ -21,10 +20,10 @@ import (
 // noticeTimeout keeps a silent broker from holding up a change of ACLs for the sake of a notice.
 const noticeTimeout = 5 * time.Second
 
-var errNoAccessRequest = errors.New("it runs Apache Kafka, or a release of kbroker before 0.7.0")
+var errNoAccessRequest = errors.New("it runs Apache Kafka, or a release of kbroker before 0.8.0")
 
 var accessCarrier = carrier{
-	level: metadata.LevelAccessChecks, unsupported: errNoAccessRequest,
+	unsupported: errNoAccessRequest,
 	wrap: func(body private.OperationRequest) kmsg.Request {
 		return &private.DescribeAccessRequest{OperationRequest: body}
 	},
@@ -118,7 +117,7 @@ func groupNotice(sources authorizer.GroupSources, err error) string {
 	const key = "sasl.oauthbearer.groups.claim.name"
 	switch {
 	case errors.Is(err, errNoAccessRequest):
-		return "ACLs for Group:NAME match nobody in kbroker before 0.7.0, or in Apache Kafka without a plug-in"
+		return "ACLs for Group:NAME match nobody in kbroker before 0.8.0, or in Apache Kafka without a plug-in"
 	case err != nil:
 		return fmt.Sprintf("cannot tell whether ACLs for Group:NAME match anybody: %v", err)
 	case len(sources.Reading) == 0:

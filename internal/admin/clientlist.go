@@ -17,12 +17,11 @@ import (
 	"github.com/kbroker/kbroker/internal/base/clientapi"
 	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/peer"
-	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
 var clientsCarrier = carrier{
-	level: metadata.LevelDescribeClients, unsupported: errors.New("it runs Apache Kafka, or a release of kbroker before 0.7.0"),
+	unsupported: errors.New("it runs Apache Kafka, or a release of kbroker before 0.8.0"),
 	wrap: func(body private.OperationRequest) kmsg.Request {
 		return &private.DescribeClientsRequest{OperationRequest: body}
 	},

@@ -16,8 +16,7 @@ import (
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
-var errNoDemotions = errors.New("the cluster runs Apache Kafka or a release of kbroker that cannot demote brokers; " +
-	"move every node to kbroker 0.7.0 or later, then run 'kbroker feature upgrade'")
+var errNoDemotions = errors.New("the cluster cannot demote brokers, because it runs Apache Kafka or a release of kbroker before 0.8.0")
 
 // SetDemoted makes a broker lead only where no other one can, or ends that. It returns how many partitions the broker leads afterwards.
 // The broker need not answer, and repeating the call is harmless.
@@ -31,7 +30,7 @@ func (c *Client) SetDemoted(ctx context.Context, id int32, demoted bool) (leader
 	var unanswered error
 	for _, b := range brokers {
 		attempt, cancel := HalfOfDeadline(ctx)
-		resp, err := pool.DoIfSupported(attempt, BrokerAddress(b), metadata.FeatureKbrokerVersion, metadata.LevelDemotion,
+		resp, err := pool.DoIfSupported(attempt, BrokerAddress(b), metadata.FeatureKbrokerVersion, metadata.OldestServedLevel,
 			&private.DemoteBrokerRequest{BrokerID: id, Demoted: demoted})
 		cancel()
 		if errors.Is(err, peer.ErrUnsupported) {

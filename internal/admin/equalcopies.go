@@ -10,7 +10,6 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/loop"
-	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/metadata/erasedapi"
 )
 
@@ -26,16 +25,14 @@ func (u *UnequalCopies) Error() string {
 }
 
 // CompareCopies waits until the leaders have compared the copies of the partitions, wherever one of them may have been compacted.
-// It fails with an *UnequalCopies unless they are equal. all is false if some leader runs a release that cannot compare them.
-func (e *Eraser) CompareCopies(ctx context.Context, q erasedapi.Comparison) (all bool, _ error) {
-	brokers := &OperationBrokers{carrier: erasedCarrier, pool: e.brokers.pool}
-	brokers.level = metadata.LevelEqualCopies
-	all, q.From = true, maps.Clone(q.From)
+// It fails with an *UnequalCopies unless they are equal. It skips a partition whose leader runs Apache Kafka.
+func (e *Eraser) CompareCopies(ctx context.Context, q erasedapi.Comparison) error {
+	q.From = maps.Clone(q.From)
 	for len(q.From) > 0 {
 		first := lists.SortedKeys(q.From)[0]
 		var answers map[int32]erasedapi.Equality
 		err := e.atLeader(ctx, q.Name, first, func(ctx context.Context, b kadm.BrokerDetail) (err error) {
-			answers, err = AskOperation(ctx, brokers, b, erasedapi.Compare, q)
+			answers, err = AskOperation(ctx, e.brokers, b, erasedapi.Compare, q)
 			if errors.Is(err, ErrNoRecordErasure) {
 				return &Refusal{Err: err}
 			}
@@ -45,10 +42,9 @@ func (e *Eraser) CompareCopies(ctx context.Context, q erasedapi.Comparison) (all
 			return err
 		})
 		if errors.Is(err, ErrNoRecordErasure) {
-			all = false
 			delete(q.From, first)
 		} else if err != nil {
-			return false, err
+			return err
 		}
 		for _, partition := range lists.SortedKeys(answers) {
 			switch answers[partition].Outcome {
@@ -56,12 +52,12 @@ func (e *Eraser) CompareCopies(ctx context.Context, q erasedapi.Comparison) (all
 				delete(q.From, partition)
 			case erasedapi.Unfinished:
 			default:
-				return false, &UnequalCopies{q.Name, partition, answers[partition]}
+				return &UnequalCopies{q.Name, partition, answers[partition]}
 			}
 		}
 		if answers[first].Outcome == erasedapi.Unfinished && !loop.Sleep(ctx, leaderPause, nil) {
-			return false, &UnequalCopies{q.Name, first, answers[first]}
+			return &UnequalCopies{q.Name, first, answers[first]}
 		}
 	}
-	return all, nil
+	return nil
 }

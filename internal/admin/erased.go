@@ -17,18 +17,16 @@ import (
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/peer"
-	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/metadata/erasedapi"
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
 // ErrNoRecordErasure is in the chain of the error about a broker that does not serve the ErasedRecords request.
-var ErrNoRecordErasure = errors.New("the broker runs Apache Kafka or a release of kbroker that cannot erase records; " +
-	"move every node to kbroker 0.6.0 or later, then run 'kbroker feature upgrade'")
+var ErrNoRecordErasure = errors.New("the broker cannot erase records, because it runs Apache Kafka or a release of kbroker before 0.8.0")
 
 // erasedCarrier selects the ErasedRecords request for Client.OperationBrokers.
 var erasedCarrier = carrier{
-	level: metadata.LevelRecordErasure, unsupported: ErrNoRecordErasure,
+	unsupported: ErrNoRecordErasure,
 	wrap: func(body private.OperationRequest) kmsg.Request {
 		return &private.ErasedRecordsRequest{OperationRequest: body}
 	},

@@ -13,7 +13,7 @@ import (
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
-// LookupBrokers sends the private requests of feature level 4, such as FindKeys. It is safe for concurrent use.
+// LookupBrokers sends FindKeys and the other private requests of lookups and erasures. It is safe for concurrent use.
 type LookupBrokers struct {
 	pool *peer.Pool
 
@@ -41,7 +41,7 @@ func (l *LookupBrokers) Ask(ctx context.Context, b kadm.BrokerDetail, req kmsg.R
 	if known {
 		resp, err = l.pool.Do(ctx, address, req)
 	} else {
-		resp, err = l.pool.DoIfSupported(ctx, address, metadata.FeatureKbrokerVersion, metadata.LevelLogIntegrity, req)
+		resp, err = l.pool.DoIfSupported(ctx, address, metadata.FeatureKbrokerVersion, metadata.OldestServedLevel, req)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

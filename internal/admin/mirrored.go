@@ -19,11 +19,11 @@ import (
 )
 
 // ErrNoMirrors is in the chain of the error about a broker that does not serve the Mirror request.
-var ErrNoMirrors = errors.New("it runs Apache Kafka, or a release of kbroker without mirrors")
+var ErrNoMirrors = errors.New("it runs Apache Kafka, or a release of kbroker before 0.8.0")
 
 // MirrorCarrier selects the Mirror request for Client.OperationBrokers.
 var MirrorCarrier = carrier{
-	level: metadata.LevelMirrors, unsupported: ErrNoMirrors,
+	unsupported: ErrNoMirrors,
 	wrap: func(body private.OperationRequest) kmsg.Request {
 		return &private.MirrorRequest{OperationRequest: body}
 	},

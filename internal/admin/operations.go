@@ -19,21 +19,20 @@ import (
 )
 
 // ErrNoTierRequest is the error about a broker that does not serve the Tier request.
-var ErrNoTierRequest = errors.New("it runs Apache Kafka, or a release of kbroker without tiered storage")
+var ErrNoTierRequest = errors.New("it runs Apache Kafka, or a release of kbroker before 0.8.0")
 
 var errNoBrokerUp = errors.New("the cluster has no broker that serves clients")
 
 // carrier is a private request that carries operations.
 type carrier struct {
-	// level is the kbroker.version that has the request, and unsupported the error about a broker without it.
-	level       int16
+	// unsupported is the error about a broker that does not serve the request.
 	unsupported error
 	wrap        func(private.OperationRequest) kmsg.Request
 }
 
 var tierCarrier = carrier{
-	level: metadata.LevelTieredStorage, unsupported: ErrNoTierRequest,
-	wrap: func(body private.OperationRequest) kmsg.Request { return &body },
+	unsupported: ErrNoTierRequest,
+	wrap:        func(body private.OperationRequest) kmsg.Request { return &body },
 }
 
 // OperationBrokers sends operations to the brokers of a cluster. It is safe for concurrent use.
@@ -87,7 +86,7 @@ func (t *OperationBrokers) call(ctx context.Context, b kadm.BrokerDetail, op str
 	if req.Arguments, err = json.Marshal(arguments); err != nil {
 		return err
 	}
-	resp, err := t.pool.DoIfSupported(ctx, BrokerAddress(b), metadata.FeatureKbrokerVersion, t.level, t.wrap(req))
+	resp, err := t.pool.DoIfSupported(ctx, BrokerAddress(b), metadata.FeatureKbrokerVersion, metadata.OldestServedLevel, t.wrap(req))
 	switch {
 	case errors.Is(err, peer.ErrUnsupported):
 		return fmt.Errorf("broker %d cannot be asked: %w", b.NodeID, t.unsupported)

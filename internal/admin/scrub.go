@@ -224,7 +224,7 @@ func (s *scrub) ask(ctx context.Context, address string, relay bool) (*private.S
 	defer cancel()
 	own := s.request // sending sets the version
 	own.Controllers = relay
-	resp, err := s.pool.DoIfSupported(ctx, address, metadata.FeatureKbrokerVersion, metadata.LevelRecovery, &own)
+	resp, err := s.pool.DoIfSupported(ctx, address, metadata.FeatureKbrokerVersion, metadata.OldestServedLevel, &own)
 	if err != nil {
 		return nil, err
 	}

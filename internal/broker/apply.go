@@ -106,9 +106,6 @@ func (b *Broker) publish(d *metadata.Delta, first bool) {
 	if d.HandedOver() {
 		b.leaveKRaft(d.New)
 	}
-	if !first && d.New.TracksIntegrity() && !d.Old.TracksIntegrity() {
-		b.recordProgress()
-	}
 	if shutdownBegins(d) || b.expectsLogEndQueries(d) {
 		b.registration.HeartbeatNow()
 	}

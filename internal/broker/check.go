@@ -49,7 +49,7 @@ func isElectable(p *metadata.Partition, id int32) bool {
 }
 
 // resign has the controller elect another replica, if this one leads and has a successor. The replica is reported as offline until it
-// has lost the leadership. That works at every feature level, and under Apache Kafka's controllers.
+// has lost the leadership. That also works under Apache Kafka's controllers.
 func (r *replica) resign(reason string, hasSuccessor func(*metadata.Partition) bool) {
 	r.role.RLock()
 	begins := hasSuccessor(r.partitionState()) && r.role.change(leading, resigning)

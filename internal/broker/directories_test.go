@@ -14,7 +14,6 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/internal/broker/logdir"
-	"github.com/kbroker/kbroker/internal/metadata"
 )
 
 // ignoreCase restarts a broker with its files on a file system that ignores case. edit may change them first.
@@ -130,23 +129,21 @@ func TestALogThatAnEarlierReleaseHasDisplacedIsNamedAndCanBePutBack(t *testing.T
 }
 
 func TestATopicThatWasDeletedWhileABrokerWasDownLeavesNoStray(t *testing.T) {
-	for level, strays := range map[int16]int{metadata.LevelDeletedTopics: 0, metadata.LevelDeletedTopics - 1: 2} {
-		run(t, func(t *testing.T) {
-			c := newClusterAt(t, level, 2)
-			for _, topic := range []string{"gone", "again"} {
-				c.createTopic(topic, []int32{1, 2})
-				c.nodes[1].must(topic, "old")
-			}
-			c.stopInTurn(2)
-			c.deleteTopic("gone")
-			c.deleteTopic("again")
-			c.createTopic("again", []int32{1, 2})
-			c.startInTurn(2)
-			c.settles("again")
-			require.Equal(t, strays, c.nodes[2].foldersIn(logdir.Stray))
-			require.Zero(t, c.nodes[2].foldersIn(logdir.PendingDelete))
-		})
-	}
+	run(t, func(t *testing.T) {
+		c := newCluster(t, 2)
+		for _, topic := range []string{"gone", "again"} {
+			c.createTopic(topic, []int32{1, 2})
+			c.nodes[1].must(topic, "old")
+		}
+		c.stopInTurn(2)
+		c.deleteTopic("gone")
+		c.deleteTopic("again")
+		c.createTopic("again", []int32{1, 2})
+		c.startInTurn(2)
+		c.settles("again")
+		require.Zero(t, c.nodes[2].foldersIn(logdir.Stray))
+		require.Zero(t, c.nodes[2].foldersIn(logdir.PendingDelete))
+	})
 }
 
 func TestALogThatIsPutBackAfterItsDeletionIsKept(t *testing.T) {

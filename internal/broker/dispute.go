@@ -36,13 +36,13 @@ const (
 func rule(img *metadata.Image, p *metadata.Partition, o partition.Offsets, req *private.CheckRequest) ruling {
 	switch id := req.Replica; {
 	case isAbandoned(img, p, id):
-	case slices.Contains(p.ELR, id) && img.TracksIntegrity(): // it can be elected only once the ISR is empty
+	case slices.Contains(p.ELR, id) && img.Policy().Integrity: // it can be elected only once the ISR is empty
 		return logsAreCompared
 	case isElectable(p, id) && p.Directory(id) != model.LostDirectory:
 		// No election leaves such a replica with committed records that the leader lacks. Whichever of the two logs is wrong, the
 		// follower's holds everything that was committed, so it is safe to let it lead.
 		return leaderResigns
-	case img.TracksIntegrity():
+	case img.Policy().Integrity:
 		// Once the leader has used the offsets again, one side loses records. A replica that was never in sync must not win that.
 		if req.Offset >= o.LogEnd || (p.WasInSync(id) && req.End > o.HighWatermark) {
 			return logsAreCompared

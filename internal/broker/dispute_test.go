@@ -10,7 +10,6 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/dataloss"
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
@@ -84,36 +83,29 @@ func TestUncleanElectionLetsFollowersTruncate(t *testing.T) {
 }
 
 func TestDisputeUnderControllersThatCannotCompareLogs(t *testing.T) {
-	for name, build := range map[string]func(*testing.T) *cluster{
-		"an earlier level": func(t *testing.T) *cluster { return newClusterAt(t, metadata.LevelGroupHolds, 3) },
-		"Kafka's":          func(t *testing.T) *cluster { return newTakeover(t, 3).cluster },
-	} {
-		t.Run(name, func(t *testing.T) {
-			run(t, func(t *testing.T) {
-				c := build(t)
-				c.shortenLastLeader(2, 12, true)
-				c.startInTurn(1, 3)
-				require.Equal(t, "leader-lacks-records", c.nodes[1].b.DisputeProblems()[0].Code)
-				require.Contains(t, c.nodes[1].b.DisputeProblems()[0].Message, "start one of the brokers [2]")
-				c.startInTurn(2)
-				c.requireBounds(0, 28)
-				require.Empty(t, c.nodes[1].b.DisputeProblems())
-			})
-			run(t, func(t *testing.T) { // the other remedy
-				c := build(t)
-				c.shortenLastLeader(2, 12, true)
-				c.startInTurn(1, 3)
-				c.reassign("t", 1, 3)
-				c.requireBounds(0, 12)
-				require.Equal(t, []int32{3}, c.setAside())
-			})
-			run(t, func(t *testing.T) { // there is no ELR
-				c := build(t)
-				c.shortenLastLeader(1, 12, true)
-				c.startInTurn(1, 3, 2)
-				c.requireBounds(0, 12)
-				require.Equal(t, []int32{2, 3}, c.setAside())
-			})
-		})
-	}
+	run(t, func(t *testing.T) {
+		c := newTakeover(t, 3)
+		c.shortenLastLeader(2, 12, true)
+		c.startInTurn(1, 3)
+		require.Equal(t, "leader-lacks-records", c.nodes[1].b.DisputeProblems()[0].Code)
+		require.Contains(t, c.nodes[1].b.DisputeProblems()[0].Message, "start one of the brokers [2]")
+		c.startInTurn(2)
+		c.requireBounds(0, 28)
+		require.Empty(t, c.nodes[1].b.DisputeProblems())
+	})
+	run(t, func(t *testing.T) { // the other remedy
+		c := newTakeover(t, 3)
+		c.shortenLastLeader(2, 12, true)
+		c.startInTurn(1, 3)
+		c.reassign("t", 1, 3)
+		c.requireBounds(0, 12)
+		require.Equal(t, []int32{3}, c.setAside())
+	})
+	run(t, func(t *testing.T) { // there is no ELR
+		c := newTakeover(t, 3)
+		c.shortenLastLeader(1, 12, true)
+		c.startInTurn(1, 3, 2)
+		c.requireBounds(0, 12)
+		require.Equal(t, []int32{2, 3}, c.setAside())
+	})
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/logstore"
-	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/replication"
 )
@@ -60,9 +59,8 @@ type Peers interface {
 }
 
 // hasExtendedSessions implements replication.Options.ExtendedSessions.
-func (b *Broker) hasExtendedSessions(leader int32) bool {
-	img := b.newest.Load()
-	return img.Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelFollowerSessions && img.Policy().PrivateMessagesWith(leader)
+func (b *Broker) hasExtendedSessions(int32) bool {
+	return b.newest.Load().Policy().PrivateMessages
 }
 
 func (r *replica) key() model.PartitionID {

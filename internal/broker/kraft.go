@@ -59,6 +59,7 @@ func (b *Broker) leaveKRaft(img *metadata.Image) {
 		}
 		if r.compaction != nil {
 			r.updateTrust(img, img.Partition(r.tp))
+			r.compaction.Update(r.partitionState()) // The controllers can now store its progress.
 			r.compaction.Check()
 		}
 	}

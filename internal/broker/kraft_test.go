@@ -31,8 +31,7 @@ type takeover struct {
 
 func newTakeover(t *testing.T, brokers int32) *takeover {
 	core, logs := observer.New(zap.InfoLevel)
-	// At the next level, the old disks that stand for Kafka's logs here would be copied again instead of verified.
-	c := &takeover{cluster: newClusterAt(t, metadata.LevelGroupHolds, 0), logs: logs}
+	c := &takeover{cluster: newClusterAt(t, metadata.OldestServedLevel, 0), logs: logs}
 	c.log = zap.New(core)
 	c.view = func(img *metadata.Image) *metadata.Image {
 		b := metadata.NewBuilder(img)

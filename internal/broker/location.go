@@ -21,7 +21,7 @@ func (r *replica) Location() registration.Location {
 	if replace || r.stored.Lost() && img.Policy().Incarnations {
 		at.LostIncarnation = r.stored.Incarnation()
 	}
-	if img.TracksIntegrity() && r.compaction != nil && !r.role.is(retired) {
+	if img.Policy().Integrity && r.compaction != nil && !r.role.is(retired) {
 		at.Report = r.logReport(p)
 	}
 	return at

@@ -42,7 +42,7 @@ func (b *Broker) logEnd(q private.LogEndQuery) (end private.LogEnd, ok bool) {
 	return private.LogEnd{
 		Topic: q.Topic, Partition: q.Partition, LeaderEpoch: state.LeaderEpoch, PartitionEpoch: state.PartitionEpoch,
 		Incarnation: r.stored.Incarnation(), Offset: o.LogEnd, HighWatermark: o.HighWatermark, Epochs: lastEpochs(r.log(), o),
-		InDoubt: inDoubt, Unfinished: r.log().GapsBelow() > o.LogEnd && b.Image().TracksIntegrity(),
+		InDoubt: inDoubt, Unfinished: r.log().GapsBelow() > o.LogEnd,
 	}, true
 }
 

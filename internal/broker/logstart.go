@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/metadata"
 )
 
 // A log start that is in doubt (logstore.Log.ConfirmedLogStart) is never passed on (broker.B7). The replica compares it with the starts
@@ -34,8 +33,7 @@ func (r *replica) DoubtLogStart(offset int64) { r.stored.DoubtLogStart(offset) }
 
 // servesRepairs reports whether a broker can vouch for records whose leader epochs this one does not know.
 func (b *Broker) servesRepairs(id int32) bool {
-	other := b.newest.Load().Broker(id)
-	return other != nil && other.Supports(metadata.LevelRecovery)
+	return b.newest.Load().RunsKbroker(id)
 }
 
 // compareLogStart settles a leader's doubt with the start of a follower whose log continues into its own. Call it without locks.

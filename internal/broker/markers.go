@@ -13,8 +13,6 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/base/syncmarker"
-	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol"
 )
 
@@ -22,7 +20,7 @@ import (
 type MarkerRequest struct {
 	Marker     model.Marker
 	Partitions []model.TopicPartition
-	// Sequence and LeaderEpochs come from StampMarkers. They are empty in requests from tools and from the first release.
+	// Sequence and LeaderEpochs come from StampMarkers. They are empty in requests from tools and from Apache Kafka.
 	Sequence     protocol.MarkerSequence
 	LeaderEpochs map[model.TopicPartition]int32
 }
@@ -123,10 +121,6 @@ func (b *Broker) writeMarkersInOrder(req *MarkerRequest, done func(int, error)) 
 
 // writeMarker appends one marker and calls done when it is committed or has failed. The result, if not nil, gives up the wait.
 func (b *Broker) writeMarker(tp model.TopicPartition, req *MarkerRequest, done func(error)) expirer {
-	if syncmarker.Is(req.Marker) && b.newest.Load().Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelSyncedTransactions {
-		done(nil) // Its coordinator began the commit before the level rose, and would retry for ever. The records are synced without it.
-		return nil
-	}
 	r, err := b.markerTarget(tp, req)
 	if err != nil {
 		done(err)
@@ -154,8 +148,7 @@ func (b *Broker) markerTarget(tp model.TopicPartition, req *MarkerRequest) (*rep
 	if err != nil {
 		return nil, err
 	}
-	onlySyncs := syncmarker.Is(req.Marker) && b.newest.Load().UsesSyncMarkers() && !model.IsInternalTopic(tp.Topic)
-	if m := &req.Marker; !onlySyncs && (m.ProducerID < 0 || m.ProducerEpoch < 0) { // a replay of the log would ignore it; the code is Kafka's
+	if m := &req.Marker; m.ProducerID < 0 || m.ProducerEpoch < 0 { // a replay of the log would ignore it; the code is Kafka's
 		return nil, fmt.Errorf("no producer has id %d and epoch %d: %w", m.ProducerID, m.ProducerEpoch, kerr.UnknownServerError)
 	}
 	if epoch, stamped := req.LeaderEpochs[tp]; stamped {

@@ -31,7 +31,7 @@ func TestFolderWithoutItsCheckpointCountsOnlyForAReplicaThatWasInSync(t *testing
 			t.Run(name+"/"+file, func(t *testing.T) {
 				run(t, func(t *testing.T) {
 					settings := append([]string{"compaction.coordination.replica.timeout.ms=" + tc.timeout}, quiet...)
-					c := newClusterAt(t, metadata.LevelRemovalWaits, 3, settings...)
+					c := newClusterAt(t, metadata.OldestServedLevel, 3, settings...)
 					c.createTopic("first", []int32{1})
 					c.createTable(1, 2, 3)
 					leader, away := c.nodes[1], c.nodes[3]

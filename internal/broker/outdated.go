@@ -71,12 +71,3 @@ func (r *replica) checkFollower(id int32, p *FetchPartition) error {
 	}
 	return nil
 }
-
-// recordProgress makes the leaders record the progress of compaction when the cluster has become able to store it.
-func (b *Broker) recordProgress() {
-	for r := range b.replicas {
-		if r.compaction != nil {
-			r.compaction.Update(r.partitionState())
-		}
-	}
-}

@@ -21,7 +21,7 @@ func (r *replica) ReplacesIfCompacted(offset int64) (cleanUpTo int64, replaces b
 // replaceable is false for a log whose gaps have other causes, and under controllers that could elect the new copy while it is nearly empty.
 func (r *replica) replaceable() (cleanUpTo int64, ok bool) {
 	progress, _ := r.compaction.Offsets()
-	return progress.CleanUpTo, r.b.newest.Load().TracksIntegrity() && (r.log().Config().CleanupCompact || progress.CleanUpTo > 0)
+	return progress.CleanUpTo, r.b.newest.Load().Policy().Integrity && (r.log().Config().CleanupCompact || progress.CleanUpTo > 0)
 }
 
 // Replace implements replication.LogOwner.

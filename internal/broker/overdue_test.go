@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
@@ -70,18 +69,15 @@ func TestReadersTimeCountsFromTheLastReplicasPass(t *testing.T) {
 		}
 	}
 	for name, tc := range map[string]struct {
-		level   int16
 		disturb func(*cluster)
 		late    time.Duration
 	}{
-		"undisturbed":            {metadata.LatestLevel, func(*cluster) {}, time.Minute},
-		"restarts and elections": {metadata.LatestLevel, restart, 11 * time.Minute},
-		"an earlier level":       {metadata.LevelRemovalWaits - 1, func(*cluster) {}, time.Minute},
-		"restarts at that level": {metadata.LevelRemovalWaits - 1, restart, readersTime},
+		"undisturbed":            {func(*cluster) {}, time.Minute},
+		"restarts and elections": {restart, 11 * time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, func(t *testing.T) {
-				c := newClusterAt(t, tc.level, 3, quiet...)
+				c := newCluster(t, 3, quiet...)
 				c.createTable(1, 2, 3)
 				c.deleteAndCommit()
 				c.compactTable(1, 2)
@@ -95,7 +91,7 @@ func TestReadersTimeCountsFromTheLastReplicasPass(t *testing.T) {
 				c.requireHeld(2, 1, 2, 3)
 				c.trickle(tc.late)
 				c.requireHeld(0, 1, 2, 3)
-				require.Equal(t, tc.level >= metadata.LevelRemovalWaits, len(c.partition("t").Integrity.Rises) > 0)
+				require.NotEmpty(t, c.partition("t").Integrity.Rises)
 			})
 		})
 	}

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
@@ -49,7 +48,7 @@ func TestRulingOfADispute(t *testing.T) {
 	type ids = []int32
 	for name, c := range map[string]struct {
 		inSync, eligible, formerly, removing ids
-		abandoned, lostDisk, oldLevel        bool
+		abandoned, lostDisk, kafka           bool
 		from, to                             int64
 		want                                 ruling
 	}{
@@ -61,17 +60,15 @@ func TestRulingOfADispute(t *testing.T) {
 		"never in sync, at reused offsets":        {from: 99, to: 120, want: followerTruncates},
 		"once in sync, and has committed more":    {formerly: ids{2}, from: 50, to: 81, want: logsAreCompared},
 		"once in sync, and has committed as much": {formerly: ids{2}, from: 50, to: 80, want: followerTruncates},
-		"old level, in the ELR":                   {oldLevel: true, eligible: ids{2}, from: 10, to: 20, want: leaderResigns},
-		"old level, a third can settle it":        {oldLevel: true, eligible: ids{3}, from: 80, to: 120, want: followerWaits},
-		"old level, the third is being removed":   {oldLevel: true, eligible: ids{3}, removing: ids{3}, from: 80, to: 120, want: followerTruncates},
-		"old level, below the high watermark":     {oldLevel: true, eligible: ids{3}, from: 79, to: 120, want: followerTruncates},
+		"under Kafka, in the ELR":                 {kafka: true, eligible: ids{2}, from: 10, to: 20, want: leaderResigns},
+		"under Kafka, a third can settle it":      {kafka: true, eligible: ids{3}, from: 80, to: 120, want: followerWaits},
+		"under Kafka, the third is being removed": {kafka: true, eligible: ids{3}, removing: ids{3}, from: 80, to: 120, want: followerTruncates},
+		"under Kafka, below the high watermark":   {kafka: true, eligible: ids{3}, from: 79, to: 120, want: followerTruncates},
 	} {
-		level := metadata.LatestLevel
-		if c.oldLevel {
-			level = metadata.LevelLogIntegrity - 1
-		}
 		builder := metadata.NewBuilder(metadata.Empty())
-		require.NoError(t, builder.Apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: level}))
+		if c.kafka {
+			builder.SetUnderKRaft()
+		}
 		p := &metadata.Partition{
 			Leader: 1, Replicas: ids{1, 2, 3}, Incarnations: []int64{1, 1, 1}, Directories: make([]model.UUID, 3),
 			ISR: append(ids{1}, c.inSync...), ELR: c.eligible, LastKnownELR: c.formerly, Removing: c.removing,

@@ -34,7 +34,7 @@ func TestWhatOnlyLooksLikeAFlushSettingSyncsNoTransaction(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, func(t *testing.T) {
-				c := newClusterAt(t, metadata.LevelSyncedTransactions, 2)
+				c := newClusterAt(t, metadata.OldestServedLevel, 2)
 				leader := c.nodes[1]
 				for _, topic := range []string{"output", model.GroupMetadataTopic, model.TransactionStateTopic} {
 					c.createTopic(topic, []int32{1, 2})

@@ -1,9 +1,6 @@
 package broker
 
-import (
-	"github.com/kbroker/kbroker/internal/base/lists"
-	"github.com/kbroker/kbroker/internal/storage/journal"
-)
+import "github.com/kbroker/kbroker/internal/storage/journal"
 
 var (
 	descBypassed = newDesc("kbroker_journal_bypasses_total", "Syncs of a log that the journal could not take, by cause: join, roll, large or unavailable. "+
@@ -21,7 +18,7 @@ func (b *Broker) collectSyncs(s scrape) {
 		s.total(descBypassed, alone, cause.String(), "false")
 		s.total(descBypassed, shared, cause.String(), "true")
 	}
-	names := lists.SortedKeys(b.SyncedTopics().limits)
+	names := b.syncs.syncedTopics()
 	for _, name := range names[:min(len(names), maxSyncedTopicSeries)] {
 		s.gauge(descSyncedTopic, 1, name)
 	}

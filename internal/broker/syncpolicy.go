@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"maps"
 	"math"
 	"sync/atomic"
 	"time"
@@ -49,33 +48,18 @@ type syncPolicy struct {
 	byDefault bool
 	topics    map[string]flushLimits
 	strictest flushLimits
-	// published is a copy of topics for other goroutines.
-	published atomic.Pointer[SyncedTopics]
+	// published has the sorted names in topics, for other goroutines.
+	published atomic.Pointer[[]string]
 	// transactions is set while transactional batches, markers and the state of transactions are synced before they are acknowledged.
 	transactions atomic.Bool
 }
 
-// SyncedTopics tells which topics sync every record. It is immutable.
-type SyncedTopics struct {
-	limits map[string]flushLimits
-	any    bool
-}
-
-// Any reports whether there is such a topic.
-func (s SyncedTopics) Any() bool { return s.any }
-
-// Has reports whether a topic syncs every record.
-func (s SyncedTopics) Has(topic string) bool {
-	limits, ok := s.limits[topic]
-	return ok && limits.messages <= 1
-}
-
-// SyncedTopics returns those of the whole cluster, as of Image or later.
-func (b *Broker) SyncedTopics() SyncedTopics {
-	if s := b.syncs.published.Load(); s != nil {
-		return *s
+// syncedTopics returns the names of the topics that make the coordinators sync in a cluster that has opted out.
+func (p *syncPolicy) syncedTopics() []string {
+	if names := p.published.Load(); names != nil {
+		return *names
 	}
-	return SyncedTopics{}
+	return nil
 }
 
 // announce names the topics that the coordinators' new settings come from.
@@ -88,7 +72,7 @@ func (p *syncPolicy) announce(log *zap.Logger) {
 		log.Info("the coordinators no longer sync their logs, because no topic has flush.messages or flush.ms")
 		return
 	}
-	names := lists.SortedKeys(p.topics)
+	names := p.syncedTopics()
 	log.Info("the coordinators of all groups and transactions sync their logs, because topics have flush.messages or flush.ms",
 		zap.Strings("topics", names[:min(len(names), maxNames)]), zap.Int("topic_count", len(names)),
 		zap.Bool("transactional_writes_synced", p.transactions.Load()))
@@ -96,7 +80,7 @@ func (p *syncPolicy) announce(log *zap.Logger) {
 
 // applySyncPolicy reports whether the settings of topics have to be applied again.
 func (b *Broker) applySyncPolicy(d *metadata.Delta, defaultsChanged bool) (changed bool) {
-	if !d.New.AllowsJournals() {
+	if d.New.Policy().KeepKafkaLayout {
 		return false
 	}
 	p := &b.syncs
@@ -139,7 +123,7 @@ func (b *Broker) applySyncPolicy(d *metadata.Delta, defaultsChanged bool) (chang
 			update(c.Name)
 		}
 	}
-	if changed = (dirty || len(d.Brokers) > 0) && p.recompute(d.New); changed {
+	if changed = dirty && p.recompute(); changed {
 		p.announce(b.log)
 		b.syncEarlierTransactions()
 	}
@@ -147,7 +131,7 @@ func (b *Broker) applySyncPolicy(d *metadata.Delta, defaultsChanged bool) (chang
 }
 
 // recompute reports whether the settings of the coordinators have changed.
-func (p *syncPolicy) recompute(img *metadata.Image) bool {
+func (p *syncPolicy) recompute() bool {
 	before := p.strictest
 	p.strictest = noFlush
 	if p.byDefault {
@@ -158,25 +142,12 @@ func (p *syncPolicy) recompute(img *metadata.Image) bool {
 			p.strictest = p.strictest.stricter(limits)
 		}
 	}
-	everyRecord := p.strictest.messages <= 1
-	p.published.Store(&SyncedTopics{maps.Clone(p.topics), everyRecord})
-	transactions := everyRecord
-	if len(p.topics) > 0 && allBrokersSyncTransactions(img) { // mutant: ignore-flush-interval
+	p.published.Store(new(lists.SortedKeys(p.topics)))
+	transactions := p.strictest.messages <= 1
+	if len(p.topics) > 0 { // mutant: ignore-flush-interval
 		transactions = true
 	}
 	return p.transactions.Swap(transactions) != transactions || p.strictest != before
-}
-
-// allBrokersSyncTransactions is false during an upgrade from a release that syncs transactions only for flush.messages=1. With
-// flush.ms=60000, for example, an upgraded broker would sync offsets at once whose records an old one keeps in memory. A fenced
-// broker does not count: it takes no new records, and it may never return.
-func allBrokersSyncTransactions(img *metadata.Image) bool {
-	for b := range img.Brokers() {
-		if !b.Fenced && !b.Supports(metadata.LevelSyncedTransactions) {
-			return false
-		}
-	}
-	return true
 }
 
 // syncEarlierTransactions covers what was acknowledged before transactions were synced. The next sync of a coordinator includes the

@@ -10,7 +10,6 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/dataloss"
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/base/syncmarker"
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/storage/journal"
@@ -21,7 +20,7 @@ func (n *clusterNode) durable(topic string) int64 { return n.replica(topic).log(
 
 func TestCoordinatorsAndTransactionsSyncWhileSomeTopicDoes(t *testing.T) {
 	run(t, func(t *testing.T) {
-		c := newClusterAt(t, metadata.LevelSyncMarkers-1, 2)
+		c := newClusterAt(t, metadata.OldestServedLevel, 2)
 		n, offsets := c.nodes[1], model.GroupMetadataTopic
 		c.createTopic(offsets, []int32{1, 2})
 		c.createTopic(model.SchemasTopic, []int32{1}, "flush.messages", "1")
@@ -68,7 +67,7 @@ func TestWhateverSyncsACoordinatorSyncsEveryTransaction(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, func(t *testing.T) {
-				c := newClusterAt(t, metadata.LevelSyncMarkers, 2) // The rule does not wait for the level.
+				c := newClusterAt(t, metadata.OldestServedLevel, 2)
 				n := c.nodes[1]
 				for _, topic := range []string{"earlier", "later", model.TransactionStateTopic} {
 					c.createTopic(topic, []int32{1, 2})
@@ -89,41 +88,6 @@ func TestWhateverSyncsACoordinatorSyncsEveryTransaction(t *testing.T) {
 				n.must("later", "not transactional")
 				c.requireDurable("later", 2)
 			})
-		})
-	}
-}
-
-func TestBesideAnOldBrokerOnlySyncsOfEveryRecordSyncTransactions(t *testing.T) {
-	builder := metadata.NewBuilder(metadata.Empty())
-	old := []metadata.FeatureRange{{Name: metadata.FeatureKbrokerVersion, Max: metadata.LevelSyncMarkers}}
-	require.NoError(t, builder.Apply(&metadata.RegisterBrokerRecord{ID: 1, Epoch: 1, Features: old}))
-	img := builder.Peek()
-	for messages, want := range map[int64]bool{1: true, 2: false} {
-		p := syncPolicy{topics: map[string]flushLimits{"t": {messages, time.Second}}}
-		p.recompute(img)
-		require.Equal(t, want, p.transactions.Load())
-	}
-}
-
-func TestAnOldBrokerThatIsDownDoesNotKeepTransactionsUnsynced(t *testing.T) {
-	builder := metadata.NewBuilder(metadata.Empty())
-	require.NoError(t, builder.Apply(&metadata.RegisterBrokerRecord{ID: 1, Epoch: 1, Fenced: true}))
-	p := syncPolicy{topics: map[string]flushLimits{"t": {2, time.Second}}}
-	p.recompute(builder.Peek())
-	require.True(t, p.transactions.Load())
-}
-
-func TestSyncMarkersAreWrittenOnlyAtTheirLevel(t *testing.T) {
-	for level, end := range map[int16]int64{metadata.LevelSyncMarkers: 2, metadata.LevelSyncedTransactions: 1} {
-		run(t, func(t *testing.T) {
-			c := newClusterAt(t, level, 2)
-			leader, _ := withPlainAndSyncedTopics(c)
-			require.NoError(t, leader.beginTransaction(func() {}, "plain"))
-			time.Sleep(time.Second) // The follower is to get the marker by itself.
-			leader.writeMarker("plain", syncmarker.Marker())
-			c.requireDurable("plain", end)
-			require.Equal(t, end, leader.replica("plain").log().LogEndOffset())
-			require.Zero(t, leader.replica("plain").log().Offsets().LastStable, "the transaction stays open")
 		})
 	}
 }
@@ -262,9 +226,12 @@ func requireOnlyTheSyncedTopicWaits(t *testing.T, leader, follower *clusterNode,
 }
 
 func TestAFollowerAcknowledgesOnlyAfterItsSyncAndDelaysNoOtherTopic(t *testing.T) {
-	for level, file := range map[int16]string{metadata.LevelJournal: ".wal", metadata.LevelJournal - 1: ".log"} {
+	for file, build := range map[string]func(*testing.T) *cluster{
+		".wal": func(t *testing.T) *cluster { return newClusterAt(t, metadata.OldestServedLevel, 2) },
+		".log": func(t *testing.T) *cluster { return newTakeover(t, 2).cluster }, // Apache Kafka would not replay a journal.
+	} {
 		run(t, func(t *testing.T) {
-			c := newClusterAt(t, level, 2)
+			c := build(t)
 			leader, follower := withPlainAndSyncedTopics(c)
 			requireOnlyTheSyncedTopicWaits(t, leader, follower, file)
 

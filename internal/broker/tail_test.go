@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/metadata"
 )
 
 // noTailCache is for tests that recognize the work of a fetch by its file reads.
@@ -198,9 +197,9 @@ func TestAConsumerAtAFollowerDoesNotWaitForTheNextWrite(t *testing.T) {
 	})
 }
 
-func TestFollowersDoNotWaitForTheHighWatermarkBesideOlderNodes(t *testing.T) {
+func TestFollowersDoNotWaitForTheHighWatermarkDuringATakeover(t *testing.T) {
 	run(t, func(t *testing.T) {
-		c := newClusterAt(t, metadata.LevelFollowerSessions-1, 2)
+		c := newTakeover(t, 2)
 		c.createTopic("t", []int32{1, 2})
 		time.Sleep(5 * time.Second)
 		answer := c.nodes[2].watcher(asConsumer, "t").begin(time.Hour)

@@ -21,10 +21,9 @@ func (b *Broker) newTiers() *tier.Manager {
 	return tier.New(tier.Options{
 		NodeID: b.o.NodeID, Store: b.o.TierStore, Config: func() *config.Tier { return &b.Config().Tier },
 		Logger: b.log.Named("tier"), Scheduler: b.o.Scheduler, ClockTrusted: b.ClockTrusted, RetentionTime: b.o.RetentionTime,
-		Cluster: func() metadata.TierStore { return b.newest.Load().TierStore() }, Reelect: b.reelect, MayReelect: b.mayReelect,
+		Cluster: func() metadata.TierStore { return b.newest.Load().TierStore() }, Reelect: b.reelect,
 		Image: b.newest.Load, Propose: b.propose, Stamps: b.stamps,
-		GaveUp:        b.reportGivenUp,
-		WritesLineage: func() bool { return b.Image().Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelTierLineage },
+		GaveUp: b.reportGivenUp,
 	})
 }
 
@@ -48,19 +47,12 @@ func (b *Broker) propose(ctx context.Context, r metadata.Record) error {
 	return b.o.ProposeRecord(ctx, r)
 }
 
-func (b *Broker) mayReelect() bool {
-	return b.newest.Load().Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelTierAccess
-}
-
 // reelect implements tier.Options.Reelect.
 func (b *Broker) reelect(ctx context.Context, tp model.TopicPartition, e tier.Reelection) error {
 	img := b.newest.Load()
 	p := img.Partition(tp)
 	if p == nil || p.Leader != b.o.NodeID || p.LeaderEpoch != e.Epoch || b.o.ProposeRecord == nil {
 		return tier.ErrNotLeader
-	}
-	if !b.mayReelect() {
-		return tier.ErrLevel
 	}
 	want := metadata.Partition{Leader: p.Leader, LeaderEpoch: e.Wanted, PartitionEpoch: p.PartitionEpoch, Recovering: e.Recovering}
 	if !e.RenewFollowers {
@@ -165,7 +157,7 @@ func (r *replica) setTierRoleLocked(p *metadata.Partition) {
 	switch t := r.tier.Load(); {
 	case t == nil:
 	case r.role.leads() || r.role.is(recovering):
-		unclean := len(p.Integrity.Value().Abandoned) > 0 || !r.b.newest.Load().TracksIntegrity() // Earlier levels do not tell.
+		unclean := len(p.Integrity.Value().Abandoned) > 0
 		t.Lead(tier.Leadership{Epoch: p.LeaderEpoch, Recovering: r.role.is(recovering), Unclean: unclean, Alone: len(p.Replicas) == 1})
 	default:
 		t.Follow()

@@ -14,7 +14,6 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/cli/output"
-	"github.com/kbroker/kbroker/internal/metadata"
 )
 
 func compactionCommand(o command.Options) *cobra.Command {
@@ -53,8 +52,7 @@ func compactionDescribe(o command.Options) *cobra.Command {
 					output.Plural(total-len(out), "partition"))
 			}
 			if unread == nil && len(out) > 0 {
-				r.Warnf("not shown: the groups that miss tombstones, which the cluster tracks from %s %d on",
-					metadata.FeatureKbrokerVersion, metadata.LevelGroupHolds)
+				r.Warnf("not shown: the groups that miss tombstones, which only kbroker's controllers track")
 			}
 			if !*allErasures {
 				erasures = withDeadlines(r, erasures)

@@ -15,9 +15,6 @@ const maxACLsPerRequest = 10_000
 
 // createACLs answers CreateAcls (key 30). Creating an ACL that exists succeeds and changes nothing.
 func (v *view) createACLs(req *kmsg.CreateACLsRequest) decision {
-	if err := v.img.RequireLevel(metadata.LevelSecurity, "ACLs"); err != nil {
-		return decision{response: authorizer.RefuseCreations(req, refuse(kerr.UnsupportedVersion, "%v", err))}
-	}
 	resp := req.ResponseKind().(*kmsg.CreateACLsResponse)
 	var records []metadata.Record
 	created := map[metadata.ACL]bool{}

@@ -23,8 +23,7 @@ var (
 	errTooManySearches = refuse(kerr.InvalidRequest, "The request searches too many ACLs; send this filter in another request.")
 )
 
-// deleteACLs answers DeleteAcls (key 31). Filters that overlap all report the ACL. The feature level needs no check,
-// because no ACL exists below it.
+// deleteACLs answers DeleteAcls (key 31). Filters that overlap all report the ACL.
 func (v *view) deleteACLs(req *kmsg.DeleteACLsRequest) decision {
 	resp := req.ResponseKind().(*kmsg.DeleteACLsResponse)
 	resp.Results = make([]kmsg.DeleteACLsResponseResult, 0, len(req.Filters))

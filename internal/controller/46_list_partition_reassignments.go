@@ -11,7 +11,7 @@ import (
 // listPartitionReassignments answers ListPartitionReassignments (key 46). It omits partitions that are unknown or not moving.
 func (v *view) listPartitionReassignments(req *kmsg.ListPartitionReassignmentsRequest) decision {
 	resp := req.ResponseKind().(*kmsg.ListPartitionReassignmentsResponse)
-	if private.HasQueueMark(&req.UnknownTags) && v.img.QueuesMoves() {
+	if private.HasQueueMark(&req.UnknownTags) {
 		private.SetQueueMark(&resp.UnknownTags)
 	}
 	list := func(t *metadata.Topic, indexes []int32) {

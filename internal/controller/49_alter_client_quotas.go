@@ -17,9 +17,7 @@ const maxQuotaEntriesPerRequest = 10000
 func (v *view) alterClientQuotas(req *kmsg.AlterClientQuotasRequest) decision {
 	resp := req.ResponseKind().(*kmsg.AlterClientQuotasResponse)
 	var refused error
-	if err := v.img.RequireLevel(metadata.LevelSecurity, "Client quotas"); err != nil {
-		refused = refuse(kerr.UnsupportedVersion, "%v", err)
-	} else if len(req.Entries) > maxQuotaEntriesPerRequest {
+	if len(req.Entries) > maxQuotaEntriesPerRequest {
 		refused = refuse(kerr.PolicyViolation, "A request may alter the quotas of at most %d entities.", maxQuotaEntriesPerRequest)
 	}
 	mentions := map[metadata.QuotaEntity]int{}

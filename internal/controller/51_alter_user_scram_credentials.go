@@ -95,9 +95,7 @@ func (v *view) hasCredentials() bool {
 }
 
 func (v *view) checkCredential(user string, m scram.Mechanism) error {
-	switch err := v.img.RequireLevel(metadata.LevelSecurity, "SCRAM credentials"); {
-	case err != nil:
-		return refuse(kerr.UnsupportedVersion, "%v", err)
+	switch {
 	case v.img.MetadataVersionBelow(metadata.VersionSCRAM) && !v.hasCredentials():
 		return refuse(kerr.UnsupportedVersion, "The current metadata.version does not support SCRAM")
 	case user == "":

@@ -186,7 +186,8 @@ func TestOfflineLogOnARunningBrokerIsRebuiltUnlessThatIsOff(t *testing.T) { // R
 }
 
 func TestAbsenceIsRecordedOnlyIfARuleNeedsIt(t *testing.T) {
-	v := situation{down: brokerIDs{1}, level: metadata.LevelRemovalWaits - 1}.world(t).v
+	v := situation{down: brokerIDs{1}}.world(t).v
+	v.cfg = withBroker(t, "compaction.coordination.replica.timeout.ms", "-1")
 	require.Zero(t, absenceDue(v, time.Time{}))
 	require.Zero(t, releaseDue(v, time.Time{}))
 	v.cfg = withBroker(t, "compaction.coordination.replica.timeout.ms", "60000")

@@ -8,8 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/kbroker/kbroker/internal/metadata"
 )
 
 // createACLs lets n users read a topic and returns the result for the first. The script acls.txt of test/compat/diff covers
@@ -25,13 +23,6 @@ func (w *world) createACLs(topic string, n int) answer {
 	results := ask[*kmsg.CreateACLsResponse](w, req).Results
 	require.Len(w.t, results, n)
 	return answer{results[0].ErrorCode, deref(results[0].ErrorMessage)}
-}
-
-func TestCreateACLsNeedsTheFeatureLevel(t *testing.T) {
-	w := newWorld(t, 1)
-	w.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion})
-	require.Equal(t, answer{kerr.UnsupportedVersion.Code, w.v.img.RequireLevel(metadata.LevelSecurity, "ACLs").Error()}, w.createACLs("t", 1))
-	require.Zero(t, w.v.img.ACLCount())
 }
 
 func TestACLRequestLimits(t *testing.T) {

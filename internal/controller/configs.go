@@ -205,11 +205,6 @@ func (v *view) validateConfig(res metadata.ConfigResource, next map[string]strin
 		}
 		return checkCleanupPolicy(res.Name, v.img.Config(res.Type, res.Name), next)
 	case metadata.ResourceBroker:
-		if what := v.cfg.RefusedAtLevelZero(next); what != "" {
-			if err := v.img.RequireLevel(metadata.LevelSecurity, what); err != nil {
-				return refuse(kerr.InvalidRequest, "%v", err)
-			}
-		}
 		return v.validateNodeConfig(res.Name, next)
 	case metadata.ResourceClientMetrics:
 		return config.ValidateClientMetrics(next)

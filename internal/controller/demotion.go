@@ -43,9 +43,6 @@ func (v *view) demoteBroker(req *private.DemoteBrokerRequest) decision {
 }
 
 func (v *view) setDemoted(id int32, demoted bool) (records []metadata.Record, after *view, err error) {
-	if err := v.img.RequireDemotions(); err != nil {
-		return nil, nil, refuse(kerr.UnsupportedVersion, "%v", err)
-	}
 	b := v.img.Broker(id)
 	if b == nil {
 		return nil, nil, refuse(kerr.BrokerIDNotRegistered, "Broker ID %d is not currently registered", id)

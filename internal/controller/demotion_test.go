@@ -71,10 +71,7 @@ func TestDemotedBrokerStandsInForAFullDiskButNotForASlowOne(t *testing.T) {
 	}
 }
 
-func TestDemotionNeedsABrokerAndItsLevel(t *testing.T) {
+func TestDemotionNeedsABroker(t *testing.T) {
 	w := newWorld(t, 1)
 	require.Equal(t, kerr.BrokerIDNotRegistered.Code, w.demote(7, true).ErrorCode)
-	w.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelDemotion - 1})
-	require.Contains(t, deref(w.demote(1, true).ErrorMessage), "kbroker feature upgrade")
-	require.False(t, w.broker(1).Demoted)
 }

@@ -61,7 +61,6 @@ const (
 	brokerIsStarting waitReason = "which is starting: wait for it"
 	logIsMissing     waitReason = "whose log is in none of its directories: stop it, mount its disk or correct log.dirs, and start it"
 	logIsOffline     waitReason = "whose log or log directory has failed: repair it and restart the broker"
-	brokerIsOlder    waitReason = "whose version cannot tell where its logs end: upgrade it"
 	brokerIsSlow     waitReason = "which has not yet told where its logs end: check its log and its disks"
 )
 
@@ -189,8 +188,6 @@ func (c *partitionChange) whyAwaited(r int32) (reason waitReason, ok bool) {
 		return logIsMissing, true
 	case !c.mayLead(r):
 		return logIsOffline, true
-	case !c.v.reportsLogEnds(r):
-		return brokerIsOlder, true
 	}
 	return brokerIsSlow, c.v.ignoresQueries(r)
 }

@@ -28,9 +28,6 @@ func (v *view) alterErased(req *private.AlterErasedRequest) decision {
 }
 
 func (v *view) changeErased(c *erasedapi.Change) ([]metadata.Record, error) {
-	if err := v.img.RequireRecordErasure(); err != nil {
-		return nil, refuse(kerr.PolicyViolation, "%v", err)
-	}
 	t, err := c.Find(v.img)
 	switch {
 	case err != nil:

@@ -40,13 +40,6 @@ func TestErasuresThatTheControllerRefuses(t *testing.T) {
 	for _, name := range []string{"a", "compacted", "forbidden", model.GroupMetadataTopic} {
 		w.create(name, []int32{1})
 	}
-	w.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelRecordErasure - 1})
-	require.Contains(t, w.alterErased(erasure("a", 1, 1)), "kbroker feature upgrade")
-	require.Contains(t, w.setTierConfigs("a", metadata.ErasureForbiddenKey, "true"), "kbroker feature upgrade")
-	created := ask[*kmsg.CreateTopicsResponse](w, createRequest(topicRequest("new", 1, 1, metadata.ErasureForbiddenKey, "true")))
-	require.Contains(t, deref(created.Topics[0].ErrorMessage), "kbroker feature upgrade")
-
-	w.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelRecordErasure})
 	require.Contains(t, w.alterErased(erasure("a", 1, 1)), "record.erasure.enable=true")
 	w.v.cfg = withBroker(t, "record.erasure.enable", "true")
 	w.set("compacted", cleanupPolicyKey, "compact,delete")

@@ -172,7 +172,7 @@ func (a assessment) checkISRChange(t *metadata.Topic, p *metadata.Partition, isr
 			return kerr.IneligibleReplica
 		}
 	}
-	if !a.v.recordsImpairments() || a.fitness(p, p.Leader) < suspected {
+	if a.fitness(p, p.Leader) < suspected {
 		return nil
 	}
 	if slices.ContainsFunc(lists.Without(p.ISR, isr), func(r int32) bool { return a.fitness(p, r) == fit }) { // mutant: impaired-shrinks-isr

@@ -182,13 +182,3 @@ func TestUnreachableBrokerIsToldWhichMetadataItNeeds(t *testing.T) {
 	w.endure(time.Minute, troubles{})
 	require.Zero(t, private.OutdatedBelow(w.heartbeat(1)))
 }
-
-func TestImpairmentsWaitForTheirFeatureLevel(t *testing.T) {
-	w := newWorld(t, 3)
-	w.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelProbes})
-	w.create("t", []int32{1, 2, 3})
-	before := w.v.img.Offset()
-	w.endure(time.Minute, troubles{full: []int32{1}, unreachable: map[int32][]int32{2: {1}, 3: {1}}})
-	require.Equal(t, before, w.v.img.Offset())
-	require.NoError(t, w.proposeISR("t", 1))
-}

@@ -57,7 +57,7 @@ func (v *view) recordDiskFaults(e *session, faults []model.Impairment) {
 	e.diskFaults, e.diskSpeeds = nil, nil
 	for _, f := range faults {
 		if f.Cause == model.DiskSlow || f.Cause == model.DiskFast {
-			if v.cfg.DetectsFailedBrokers() && v.img.Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelLogIntegrity {
+			if v.cfg.DetectsFailedBrokers() {
 				e.diskSpeeds = append(e.diskSpeeds, f)
 			}
 			continue
@@ -86,16 +86,8 @@ func findSymptom(list []symptom, i model.Impairment) *symptom {
 	return nil
 }
 
-// recordsImpairments reports whether all nodes know the record.
-func (v *view) recordsImpairments() bool {
-	return v.img.Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelRecovery
-}
-
 // symptoms returns the current reports about each serving broker. It allocates nothing if there are none.
 func (v *view) symptoms() (byBroker map[int32][]symptom) {
-	if !v.recordsImpairments() {
-		return nil
-	}
 	byBroker = v.unreachableBrokers()
 	for b := range v.img.Brokers() {
 		if e := v.sessions.byID[b.ID]; e != nil && e.epoch == b.Epoch && len(e.diskFaults) > 0 && b.Eligible() {

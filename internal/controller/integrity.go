@@ -16,14 +16,14 @@ import (
 func (c *partitionChange) takeReport(broker int32, report metadata.LogReport) {
 	c.takeTierProgress(broker, report)
 	leads := c.old.Leader == broker
-	if leads && report.LeaderEpoch == c.old.LeaderEpoch && !report.Incomplete && c.v.img.BoundsRemovalWaits() {
+	if leads && report.LeaderEpoch == c.old.LeaderEpoch && !report.Incomplete {
 		if n := len(report.Rises); n > 0 && n <= coord.MaxStoredRises {
 			c.integrity.Rises = report.Rises
 		}
 		c.releaseCostly(report.Rebuild)
 	}
 	switch {
-	case !c.v.img.TracksIntegrity() || leads && report.LeaderEpoch != c.old.LeaderEpoch:
+	case leads && report.LeaderEpoch != c.old.LeaderEpoch:
 	case report.Incomplete && leads: // its followers are in sync with an incomplete log, so only a comparison can tell who is best
 		c.isr, c.lost = nil, slices.Clone(c.old.ISR)
 	case report.Incomplete:
@@ -49,21 +49,9 @@ func (c *partitionChange) recordReport() metadata.Record {
 	return &metadata.IntegrityRecord{ID: model.PartitionID{Topic: c.topic, Partition: c.index}, Integrity: c.integrity}
 }
 
-// noteLossEpoch tells transaction coordinators that unsynced records may be gone. Without an ELR, a sole replica stays in the ISR
-// after its crash, and its next election counts as clean.
-func (c *partitionChange) noteLossEpoch(clean bool) {
-	crashedStaysInSync := len(c.lost) > 0 && c.keepsLastISR() && len(keepOnly(c.old.ISR, c.lost)) > 0
-	if (clean && !crashedStaysInSync) || !c.v.img.UsesSyncMarkers() {
-		return
-	}
-	if next := c.old.LeaderEpoch + 1; next > c.integrity.LossEpoch {
-		c.integrity.LossEpoch, c.newPartitionEpoch = next, true
-	}
-}
-
 // setIntegrity completes a record. clean is false if it elects a leader that may lack committed records.
 func (c *partitionChange) setIntegrity(r *metadata.PartitionChangeRecord, clean bool) {
-	if clean && c.old.Integrity == nil && c.integrity.Equal(nil) || !c.v.img.TracksIntegrity() {
+	if clean && c.old.Integrity == nil && c.integrity.Equal(nil) {
 		return
 	}
 	next := c.integrity
@@ -113,7 +101,7 @@ func (c *partitionChange) outweighs(r, other int32) bool {
 	}
 	for _, e := range rival.Epochs {
 		if e.Epoch > lastEpoch(log) && e.Offset < log.HighWatermark {
-			return c.v.img.TracksIntegrity() && c.old.WasInSync(r)
+			return c.old.WasInSync(r)
 		}
 	}
 	return false

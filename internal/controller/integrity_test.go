@@ -24,23 +24,19 @@ func TestWhoseReportAboutALogCounts(t *testing.T) { // controller.C11
 	present := progress.CompactedBy[:1]
 	for name, c := range map[string]struct {
 		from   int32
-		level  int16
 		report metadata.LogReport
 		want   metadata.Integrity
 		isr    brokerIDs
 	}{
-		"the leader's progress": {1, 0, progress, metadata.Integrity{CompactedBelow: 20, CompactedBy: present, Rises: riseTo(20)}, all},
-		"at a level without rises": {1, metadata.LevelRemovalWaits - 1, progress,
-			metadata.Integrity{CompactedBelow: 20, CompactedBy: present, Rises: riseTo(10)}, all},
-		"at a level without either": {1, metadata.LevelLogIntegrity - 1, progress, stored, all},
-		"a follower's progress":     {2, 0, progress, stored, all},
-		"less progress":             {1, 0, metadata.LogReport{CompactedBelow: 9}, stored, all},
-		"too many rises":            {1, 0, metadata.LogReport{Rises: make([]metadata.LimitRise, coord.MaxStoredRises+1)}, stored, all},
-		"an incomplete leader":      {1, 0, metadata.LogReport{Incomplete: true, Rises: riseTo(20)}, stored, nil},
-		"one of another epoch":      {1, 0, metadata.LogReport{Incomplete: true, LeaderEpoch: -1}, stored, all},
-		"an incomplete follower":    {2, 0, metadata.LogReport{Incomplete: true, LeaderEpoch: -1}, stored, brokerIDs{1, 3}},
+		"the leader's progress":  {1, progress, metadata.Integrity{CompactedBelow: 20, CompactedBy: present, Rises: riseTo(20)}, all},
+		"a follower's progress":  {2, progress, stored, all},
+		"less progress":          {1, metadata.LogReport{CompactedBelow: 9}, stored, all},
+		"too many rises":         {1, metadata.LogReport{Rises: make([]metadata.LimitRise, coord.MaxStoredRises+1)}, stored, all},
+		"an incomplete leader":   {1, metadata.LogReport{Incomplete: true, Rises: riseTo(20)}, stored, nil},
+		"one of another epoch":   {1, metadata.LogReport{Incomplete: true, LeaderEpoch: -1}, stored, all},
+		"an incomplete follower": {2, metadata.LogReport{Incomplete: true, LeaderEpoch: -1}, stored, brokerIDs{1, 3}},
 	} {
-		change := situation{leader: 1, isr: all, integrity: &stored, level: c.level}.change(t)
+		change := situation{leader: 1, isr: all, integrity: &stored}.change(t)
 		change.takeReport(c.from, c.report)
 		require.Equal(t, c.want, change.integrity, name)
 		require.Equal(t, c.isr, change.isr, name)
@@ -57,7 +53,7 @@ func TestElectionForgetsTheProgressThatItsLeaderMayLack(t *testing.T) {
 		"a short log": {situation{last: away, down: away, ends: endingAt(10)},
 			metadata.Integrity{CompactedBelow: 10, Rises: riseTo(10), Abandoned: abandoned}},
 		"an empty log":               {situation{last: away, down: away, missing: one}, metadata.Integrity{Abandoned: abandoned}},
-		"an unknown log":             {situation{last: one, oldBinary: one}, metadata.Integrity{}},
+		"an unknown log":             {situation{last: away, down: away, silent: one}, metadata.Integrity{Abandoned: abandoned}},
 		"a sole replica has crashed": {situation{replicas: one, last: one}, metadata.Integrity{Rises: riseTo(20)}},
 		"a sole replica is lost":     {situation{replicas: one, last: one, missing: one}, metadata.Integrity{}},
 	} {
@@ -67,13 +63,10 @@ func TestElectionForgetsTheProgressThatItsLeaderMayLack(t *testing.T) {
 	}
 }
 
-func TestIntegrityIsWrittenExactlyIfItChangesAndTheLevelHasIt(t *testing.T) {
+func TestIntegrityIsWrittenExactlyIfItChanges(t *testing.T) {
 	unclean := situation{last: brokerIDs{2}, down: brokerIDs{2, 3}, ends: endingAt(10)}
 	_, r := unclean.forced(t)
 	require.NotNil(t, r.Integrity)
-	unclean.level = metadata.LevelLogIntegrity - 1
-	_, r = unclean.forced(t)
-	require.Nil(t, r.Integrity)
 
 	c := situation{leader: 1, isr: brokerIDs{1, 2, 3}, integrity: &metadata.Integrity{CompactedBelow: 10}}.change(t)
 	c.newPartitionEpoch = true
@@ -91,20 +84,6 @@ func TestReplicaCountsAsRebuiltUntilItIsReplacedOrTheOldLogMayMatter(t *testing.
 
 	_, r := situation{last: brokerIDs{2}, down: brokerIDs{2, 3}, ends: endingAt(10), integrity: rebuilt}.forced(t)
 	require.Empty(t, r.Integrity.Rebuilt)
-}
-
-func TestLossEpochRisesOnceAndOnlyForACrashOfTheLastISR(t *testing.T) {
-	rises := func(crashed, lossEpoch int32) bool {
-		c := situation{isr: brokerIDs{1}, noELR: true, level: metadata.LevelSyncMarkers,
-			integrity: &metadata.Integrity{LossEpoch: lossEpoch}}.change(t)
-		c.isr = nil
-		c.lost = brokerIDs{crashed}
-		c.noteLossEpoch(true)
-		return c.newPartitionEpoch
-	}
-	require.True(t, rises(1, 0))
-	require.False(t, rises(1, 1))
-	require.False(t, rises(2, 0))
 }
 
 func TestWhatIsListedOfAnAbandonedReplica(t *testing.T) {

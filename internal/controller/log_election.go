@@ -107,7 +107,7 @@ func (c *partitionChange) electUncleanly() logElection {
 	}
 	c.abandoned = lists.Without(c.replicas, live)
 	// The others may have old values that it lacks. A truncation would leave some of those and delete the rest, so their logs become strays.
-	if c.isUnfinished(e.leader) || (c.mayLackOldKeys(e.leader) && c.v.img.TracksIntegrity()) {
+	if c.isUnfinished(e.leader) || c.mayLackOldKeys(e.leader) {
 		c.renewed = append(c.renewed, lists.Without(c.replicas, append([]int32{e.leader}, c.renewed...))...)
 	}
 	return e
@@ -116,7 +116,7 @@ func (c *partitionChange) electUncleanly() logElection {
 // isUnfinished reports whether a replica was still copying a compacted log.
 func (c *partitionChange) isUnfinished(r int32) bool {
 	end := c.logEnd(r)
-	return end != nil && end.Unfinished && c.v.img.TracksIntegrity()
+	return end != nil && end.Unfinished
 }
 
 // remaining returns the replicas that an election has to wait for, and the kind of loss that going on without the others may
@@ -165,9 +165,9 @@ func (c *partitionChange) hasLostLog(r int32) bool {
 	return c.isMissing(r) || slices.Contains(c.renewed, r)
 }
 
-// canReport reports whether the controller asks for the end of a replica's log, and its broker is able to answer.
+// canReport reports whether the controller asks for the end of a replica's log, and its broker is registered.
 func (c *partitionChange) canReport(r int32) bool {
-	return len(c.replicas) > 1 && c.v.reportsLogEnds(r)
+	return len(c.replicas) > 1 && c.v.img.Broker(r) != nil
 }
 
 // isAboutToReport reports whether the log end of a live replica is worth waiting for.

@@ -86,9 +86,8 @@ func (w *crashed) electUncleanly() error {
 
 func TestTheOnlyCompleteLogLeadsInEveryOrderOfReturn(t *testing.T) {
 	setups := map[string]metadata.Record{
-		"level 2": &metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: 2},
-		"level 1": &metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: 1},
-		"no ELR":  &metadata.FeatureRecord{Name: metadata.FeatureELRVersion},
+		"ELR":    &metadata.FeatureRecord{Name: metadata.FeatureELRVersion, Level: 1},
+		"no ELR": &metadata.FeatureRecord{Name: metadata.FeatureELRVersion},
 	}
 	for name, setup := range setups {
 		for _, order := range [][]int32{{1, 2, 3}, {1, 3, 2}, {2, 1, 3}, {2, 3, 1}, {3, 1, 2}, {3, 2, 1}} {
@@ -275,29 +274,6 @@ func TestARetargetedReassignmentKeepsTheLastCompleteLog(t *testing.T) {
 	require.Equal(t, int32(4), w.leader())
 }
 
-func TestBrokersOfAnEarlierReleaseAreNotTakenForEmpty(t *testing.T) {
-	w := newCrashed(t, "2")
-	w.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: 1})
-	old := registration(1, 9)
-	for i := range old.Features {
-		if old.Features[i].Name == metadata.FeatureKbrokerVersion {
-			old.Features[i].MaxSupportedVersion = 1
-		}
-	}
-	require.Zero(t, ask[*kmsg.BrokerRegistrationResponse](w.world, old).ErrorCode)
-	w.comeBack(2, 3)
-	require.Zero(t, w.report(1, logOf(0)), "it is not asked")
-	w.report(2, logOf(30, 0, 0))
-	w.report(3, logOf(30, 0, 0))
-	require.Equal(t, map[int32]waitReason{1: brokerIsOlder}, w.awaited())
-	w.comeBack(1)
-	w.report(1, logOf(60, 0, 0))
-	require.Equal(t, int32(1), w.leader())
-	w.report(1, logOf(60, 0, 0))
-	require.Empty(t, w.part("t", 0).LastKnownELR)
-	require.Nil(t, w.part("t", 0).FormerISR, "an earlier release could not read it")
-}
-
 func TestQueriesAreBatched(t *testing.T) {
 	w := newCrashed(t, "2")
 	assignment := make([][]int32, private.MaxLogEnds)
@@ -330,25 +306,4 @@ func TestMissingLogStaysKnownUntilALeaderHasOutlivedIt(t *testing.T) {
 	w.quiet = false
 	w.answerQueries()
 	require.Greater(t, w.part("t", 0).Incarnation(1), was)
-}
-
-func TestOnlyACrashOfAllInSyncReplicasRaisesTheLossEpoch(t *testing.T) {
-	for _, elr := range []int16{0, 1} {
-		w := newCrashed(t, "1")
-		w.apply(&metadata.FeatureRecord{Name: "eligible.leader.replicas.version", Level: elr})
-		w.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelSyncMarkers})
-		w.create("sole", []int32{1})
-		for range 2 {
-			before := w.part("sole", 0).LeaderEpoch
-			w.comeBack(1)
-			w.report(1, private.LogEnd{})
-			require.Greater(t, w.part("sole", 0).Integrity.Value().LossEpoch, before)
-			require.Nil(t, w.part("t", 0).Integrity)
-		}
-		last := w.part("sole", 0).Integrity.LossEpoch
-		w.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelSyncedTransactions})
-		w.comeBack(1)
-		w.report(1, private.LogEnd{})
-		require.Equal(t, last, w.part("sole", 0).Integrity.LossEpoch, "nobody needs it at this level")
-	}
 }

@@ -54,16 +54,6 @@ func (v *view) unsettled() []unsettledPartition {
 	return found
 }
 
-// reportsLogEnds reports whether a broker's binary answers queries. That does not depend on the cluster's feature level.
-func (v *view) reportsLogEnds(id int32) bool {
-	b := v.img.Broker(id)
-	if b == nil {
-		return false
-	}
-	_, highest := brokerRange(b, metadata.FeatureKbrokerVersion)
-	return highest >= metadata.LevelRecovery
-}
-
 // logEndStateOf returns the answers of a broker's current registration, or nil.
 func (v *view) logEndStateOf(id int32) *logEndState {
 	b, s := v.img.Broker(id), v.sessions.byID[id]
@@ -178,9 +168,6 @@ func (v *view) electWithout(id int32) (records []metadata.Record) {
 // queryLogEnds returns the next queries for a broker. Once there are none, it drops the answers that are no longer needed.
 func (v *view) queryLogEnds(id int32, s *logEndState) (queries []private.LogEndQuery) {
 	unsettled, answered := v.unsettled(), 0
-	if !v.reportsLogEnds(id) {
-		return nil
-	}
 	for _, u := range unsettled {
 		switch p := u.state(); {
 		case !p.NeedsLogEnd(id):

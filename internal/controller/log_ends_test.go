@@ -110,9 +110,6 @@ func TestWhatAPartitionRemembersOfItsISR(t *testing.T) {
 	c.isr = nil
 	require.Empty(t, c.lastInSync(), "nobody can stand in for the removed leader")
 
-	c = situation{leader: 1, isr: brokerIDs{1, 2}, last: brokerIDs{3}, oldBinary: brokerIDs{1}}.change(t)
-	require.Equal(t, brokerIDs{}, c.record().LastKnownELR, "that leader would never report")
-
 	c = situation{last: brokerIDs{1}, former: brokerIDs{2}, ends: endingAt(10, 10, 10)}.change(t)
 	c.old.FormerISR.LogEnd = 20
 	require.EqualValues(t, 10, c.record().FormerISR.LogEnd, "what the new leader lacks is gone")

@@ -180,9 +180,7 @@ func (c *Controller) bootstrap(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("the records that this node was formatted with: %w", err)
 	}
-	if first.Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelRecovery {
-		records = append(records, &metadata.HistoryRecord{ID: model.NewUUID()})
-	}
+	records = append(records, &metadata.HistoryRecord{ID: model.NewUUID()})
 	if first.Feature(metadata.FeatureELRVersion) > 0 {
 		records = append(records, c.taskView().strictISRRecords()...)
 	}

@@ -55,9 +55,6 @@ func (v *view) alterMirror(req *private.AlterMirrorRequest) decision {
 func (c *mirrorChange) add(records ...metadata.Record) { c.records = append(c.records, records...) }
 
 func (c *mirrorChange) decide(change *mirrorapi.Change) error {
-	if err := c.v.img.RequireLevel(metadata.LevelMirrors, "mirrors"); err != nil {
-		return mirrorapi.Refuse("%v", err)
-	}
 	c.mirror = c.v.img.Mirror(change.Mirror)
 	gone := c.mirror == nil || c.mirror.ID != change.MirrorID
 	switch {
@@ -83,8 +80,6 @@ func (c *mirrorChange) decide(change *mirrorapi.Change) error {
 		return c.takeReports(change.Reports)
 	case change.Copy != nil:
 		return c.copyTopics(change.Copy)
-	case !mirrorapi.HasControl(c.v.img):
-		return mirrorapi.RequireControl(c.v.img, "such changes of a mirror")
 	case change.BeginUndo != nil:
 		return c.beginUndo(change.BeginUndo)
 	case change.FinishUndo != nil:
@@ -96,7 +91,7 @@ func (c *mirrorChange) decide(change *mirrorapi.Change) error {
 	case change.Acknowledge != nil:
 		c.acknowledge(change.Acknowledge)
 		return c.acknowledgeLateTopics(change.Acknowledge)
-	case change.NoteSwitch && !c.v.img.MirrorIsPastSwitch(c.mirror):
+	case change.NoteSwitch && !c.mirror.IsPastSwitch():
 		return c.noteSwitch()
 	}
 	return nil
@@ -106,7 +101,7 @@ func (c *mirrorChange) create(name string, n *mirrorapi.NewMirror, topics []mirr
 	if err := model.CheckTopicName(name); err != nil {
 		return mirrorapi.Refuse("a mirror is named like a topic: %v", err)
 	}
-	settings, err := n.Properties.ParseFor(c.v.img)
+	settings, err := n.Properties.Parse()
 	switch {
 	case err != nil:
 		return mirrorapi.Refuse("%v", err)
@@ -130,7 +125,7 @@ func (c *mirrorChange) create(name string, n *mirrorapi.NewMirror, topics []mirr
 
 // setProperties also pauses the topics that the mirror no longer selects.
 func (c *mirrorChange) setProperties(p *mirrorapi.NewProperties) error {
-	settings, err := p.Next.ParseFor(c.v.img)
+	settings, err := p.Next.Parse()
 	switch {
 	case err != nil:
 		return mirrorapi.Refuse("%v", err)
@@ -142,7 +137,7 @@ func (c *mirrorChange) setProperties(p *mirrorapi.NewProperties) error {
 	next := c.mirror.MirrorRecord
 	next.Properties = p.Next
 	next.Switched = next.Switched && p.Next["topics"] == p.Previous["topics"]
-	if c.v.img.MirrorIsPastSwitch(c.mirror) {
+	if c.mirror.IsPastSwitch() {
 		next.AfterSwitch = next.AfterSwitch.With(p.Previous.NewlySelected(p.Next)...)
 		maps.DeleteFunc(next.AfterSwitch.Acknowledged, func(name string, _ metadata.SourceEnds) bool { return !settings.SelectsTopic(name) })
 	}

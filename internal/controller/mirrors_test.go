@@ -60,12 +60,6 @@ func (w *world) endsOf(topic string) mirrorapi.TopicEnds {
 	return mirrorapi.TopicEnds{ID: w.v.img.Topic(topic).ID, Ends: []int64{100}, LeaderEpochs: []int32{w.part(topic, 0).LeaderEpoch}}
 }
 
-func TestMirrorsWaitForTheirLevel(t *testing.T) {
-	w := newWorld(t, 1)
-	w.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelMirrors - 1})
-	require.ErrorContains(t, w.mirrorRefusal(newMirror(nil)), "kbroker feature upgrade")
-}
-
 func TestOnlyTheMirrorChangesWhatItCopies(t *testing.T) {
 	w := newWorld(t, 2)
 	w.v.cfg = withBroker(t, "topic.policy.max.partitions", "1")
@@ -176,20 +170,6 @@ func TestMirroredSchemasCanBeDeletedAndSkipIDsAtAFailover(t *testing.T) {
 	w.changeMirror(mirrorapi.Change{FailOver: &mirrorapi.TopicNames{}})
 	require.GreaterOrEqual(t, w.v.img.HighestSchemaID("."), int32(1_000_000))
 	require.Equal(t, kerr.PolicyViolation.Code, deletion())
-}
-
-func TestAPromotionWritesNothingNewBelowItsLevel(t *testing.T) {
-	w := newWorld(t, 1)
-	w.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelMirrorControl - 1})
-	w.changeMirror(newMirror(nil, copiedTopic("a", 1, "delete")))
-	w.changeMirror(mirrorapi.Change{Promote: []mirrorapi.TopicEnds{w.endsOf("a")}})
-	require.False(t, w.v.img.Mirror("prod").Switched)
-	require.Nil(t, w.v.img.MirrorReserving("new"))
-	for _, change := range []mirrorapi.Change{
-		{BeginUndo: []mirrorapi.TopicEnds{w.endsOf("a")}}, {Acknowledge: []mirrorapi.Acknowledgement{{TopicID: w.endsOf("a").ID}}},
-	} {
-		require.ErrorContains(t, w.mirrorRefusal(change), "kbroker feature upgrade")
-	}
 }
 
 func TestAnUndoNeedsTheEndsOfLeadersThatRefuseProducers(t *testing.T) {

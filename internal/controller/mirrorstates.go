@@ -139,7 +139,7 @@ func (c *mirrorChange) checkReport(t *metadata.Topic, r *mirrorapi.Report) error
 	case t.Partition(r.Partition).LeaderEpoch != r.LeaderEpoch || !t.Mirrored() || t.Resuming():
 		return kerr.FencedLeaderEpoch
 	case r.FillEnd != nil && *r.FillEnd < 0,
-		r.BeginOffset != nil && (*r.BeginOffset < 0 || c.v.img.Feature(metadata.FeatureKbrokerVersion) < metadata.LevelMirrorStarts),
+		r.BeginOffset != nil && *r.BeginOffset < 0,
 		!slices.Contains([]metadata.StopReason{"", metadata.StopDiverged, metadata.StopUnsupported}, r.Stop):
 		return kerr.InvalidRequest
 	}
@@ -196,7 +196,7 @@ func (c *mirrorChange) failOver(names []string) error {
 // noteSwitch sets Switched if the change leaves only promoted topics.
 func (c *mirrorChange) noteSwitch() error {
 	after, err := c.v.with(c.records...)
-	if err != nil || !mirrorapi.HasControl(after.img) || !after.img.MirrorHasPromotedAll(c.mirror) {
+	if err != nil || !after.img.MirrorHasPromotedAll(c.mirror) {
 		return err
 	}
 	since := c.mirror.AfterSwitch

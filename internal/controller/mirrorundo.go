@@ -105,7 +105,7 @@ func (c *mirrorChange) resumeDeleted(names []string) (others []string, _ error) 
 			others = append(others, name)
 			continue
 		}
-		if err := cmp.Or(mirrorapi.RequireControl(c.v.img, "new copies of promoted topics"), c.checkSelected(name)); err != nil {
+		if err := c.checkSelected(name); err != nil {
 			return nil, err
 		}
 		c.add(&metadata.ResumedNameRecord{Mirror: c.mirror.Name, Topic: name})
@@ -116,7 +116,7 @@ func (c *mirrorChange) resumeDeleted(names []string) (others []string, _ error) 
 		return others, nil
 	}
 	var since *metadata.AfterSwitch
-	if c.v.img.MirrorIsPastSwitch(c.mirror) {
+	if c.mirror.IsPastSwitch() {
 		since = c.mirror.AfterSwitch.With(selected...)
 	}
 	c.setSwitched(false, since)

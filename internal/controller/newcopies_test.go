@@ -6,7 +6,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
@@ -24,10 +23,9 @@ var renewals = map[string]func(*crashed){
 	},
 }
 
-// newTable returns a cluster at level 7 whose topic t is compacted and allows unclean elections. Broker 3 is away.
+// newTable returns a cluster whose topic t is compacted and allows unclean elections. Broker 3 is away.
 func newTable(t *testing.T) *crashed {
 	w := &crashed{world: newWorld(t, 4), life: 1}
-	w.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelRemovalWaits})
 	w.create("t", []int32{1, 2, 3})
 	w.set("t", cleanupPolicyKey, "compact")
 	w.set("t", uncleanKey, "true")

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
@@ -19,10 +17,9 @@ func (v *view) isController(id int32) bool {
 }
 
 // checkedByBroker reports whether another node has checked a change of configs against its own settings before it
-// forwarded it. Brokers below LevelRecovery leave that to the controller.
+// forwarded it.
 func (v *view) checkedByBroker() bool {
-	return v.who.Broker >= 0 && v.who.Broker != v.self.nodeID &&
-		v.img.Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelRecovery
+	return v.who.Broker >= 0 && v.who.Broker != v.self.nodeID
 }
 
 // validateNodeConfig checks the dynamic configs that the named node is to have, or all nodes if the name is empty.
@@ -41,10 +38,6 @@ func (v *view) validateNodeConfig(name string, next map[string]string) error {
 	cordonErr := config.ValidateCordonChange(current[metadata.CordonKey], next[metadata.CordonKey])
 	if cordonErr != nil && v.cfg.ValidateBrokerChange(current, next, true) == nil {
 		return nil // this node has the same directories
-	}
-	if cordonErr != nil && v.who.Broker >= 0 {
-		cordonErr = refuse(kerr.InvalidRequest, "%v",
-			v.img.RequireLevel(metadata.LevelRecovery, "Cordons of directories that the active controller does not have"))
 	}
 	return cmp.Or(v.cfg.ValidateBrokerChange(current, others, true), cordonErr)
 }

@@ -25,9 +25,4 @@ func TestConfigsThatTheirBrokerHasNotChecked(t *testing.T) {
 	require.Zero(t, set(direct, metadata.CordonKey, "/b"))
 	require.Zero(t, set(direct, metadata.CordonKey, w.v.cfg.Node.LogDirs[0]), "a directory that the controller has too")
 	require.Zero(t, set(direct, metadata.CordonKey, "*"))
-
-	w.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelSecurity})
-	require.Equal(t, kerr.InvalidRequest.Code, set(2, "log.retention.ms", "0").code, "an older broker checks nothing")
-	require.Equal(t, kerr.InvalidRequest.Code, set(2, metadata.CordonKey, "/c").code)
-	require.Zero(t, set(2, metadata.CordonKey, w.v.cfg.Node.LogDirs[0]))
 }

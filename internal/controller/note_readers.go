@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"math"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/reading"
@@ -16,13 +14,9 @@ import (
 // noteReaders answers NoteReaders (private). It skips the notes about partitions that are gone.
 func (v *view) noteReaders(req *private.NoteReadersRequest) decision {
 	resp := &private.NoteReadersResponse{}
-	if !v.img.KeepsReaderNotes() {
-		resp.ErrorCode = kerr.UnsupportedVersion.Code
-		return decision{response: resp}
-	}
 	groups, clients := newNoteTable(v, false), newNoteTable(v, true)
 	for i, n := range req.Notes {
-		if !v.img.KeepsReaderStops() || n.Stop.AtMs == 0 { // No record could store it.
+		if n.Stop.AtMs == 0 { // No record could store it.
 			n.Stop = reading.Stop{}
 		}
 		table := groups

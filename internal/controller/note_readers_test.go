@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/reading"
@@ -27,9 +26,6 @@ func TestNotesAboutReadersAreBoundedAndReportsStay(t *testing.T) {
 		return ask[*private.NoteReadersResponse](w, req)
 	}
 	read, report := reading.Note{Read: reading.Read{Floor: 5, BeganMs: nowMs}}, reading.Note{Miss: reading.Miss{Grade: reading.Skipped, AtMs: nowMs}}
-	w.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelReaderNotes - 1})
-	require.Equal(t, kerr.UnsupportedVersion.Code, send("a", 1, read).ErrorCode)
-	w.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelReaderNotes})
 
 	require.Empty(t, send("a", reading.MaxNotesOfPartition, read).Dropped)
 	require.Equal(t, []int32{reading.MaxNotesOfPartition}, send("b", reading.MaxNotesOfPartition+1, report).Dropped)

@@ -37,9 +37,7 @@ func (v *view) orphanRecords(b *metadata.Broker, o private.OrphanTopic) ([]metad
 		p.LeaderEpoch = o.LeaderEpoch
 		records = append(records, &metadata.PartitionRecord{TopicID: o.ID, Index: i, State: *p})
 	}
-	if v.img.TracksRemovals() {
-		records = append(records, &metadata.UntrackedRecord{TopicID: o.ID})
-	}
+	records = append(records, &metadata.UntrackedRecord{TopicID: o.ID})
 	v.log.Warn("a topic is created for the records of a lost topic that a broker has found", zap.String("topic", name), zap.Int32("broker", b.ID))
 	return records, nil
 }

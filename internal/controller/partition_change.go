@@ -129,7 +129,6 @@ func (c *partitionChange) record() *metadata.PartitionChangeRecord {
 	if c.recovering != c.old.Recovering {
 		r.Recovering = &c.recovering
 	}
-	c.noteLossEpoch(clean)
 	if isNoChange(r) && !c.newPartitionEpoch {
 		return nil
 	}
@@ -305,7 +304,7 @@ func (c *partitionChange) release(r *metadata.PartitionChangeRecord) {
 // mustOutlive reports whether a missing replica, or that of an unregistered broker, was in sync so recently that it is kept until
 // the leader reports its log end. Without that report, the leader may have lost its own records a moment ago.
 func (c *partitionChange) mustOutlive(leader, id int32) bool {
-	awaitsReport := c.old.Leader != model.NoLeader && c.leaderEnd == nil && c.v.reportsLogEnds(leader) // mutant: replace-before-report
+	awaitsReport := c.old.Leader != model.NoLeader && leader != model.NoLeader && c.leaderEnd == nil // mutant: replace-before-report
 	return awaitsReport && (c.isMissing(id) || c.v.img.Broker(id) == nil) && slices.Contains(c.lastInSync(), id)
 }
 

@@ -24,11 +24,10 @@ type situation struct {
 	leader                           int32
 	replicas, isr, elr, last, former brokerIDs
 	integrity                        *metadata.Integrity
-	// The brokers in down are fenced, those in oldBinary answer no queries for log ends, and those in missing have lost their logs.
-	down, oldBinary, missing brokerIDs
-	ends                     logsByID
-	level                    int16
-	compacted, noELR         bool
+	// The brokers in down are fenced, those in silent answer no queries for log ends, and those in missing have lost their logs.
+	down, silent, missing brokerIDs
+	ends                  logsByID
+	compacted, noELR      bool
 }
 
 // nextIncarnation is what a replica of a situation gets when it is renewed.
@@ -45,7 +44,6 @@ func (s situation) world(t *testing.T) *world {
 	if s.compacted {
 		w.set("t", cleanupPolicyKey, "compact")
 	}
-	w.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: cmp.Or(s.level, metadata.LatestLevel)})
 	p := w.part("t", 0)
 	*p = metadata.Partition{Leader: cmp.Or(s.leader, model.NoLeader), Replicas: s.replicas, ISR: s.isr, ELR: s.elr,
 		LastKnownELR: s.last, Integrity: s.integrity, Directories: p.Directories}
@@ -56,8 +54,8 @@ func (s situation) world(t *testing.T) *world {
 		p.Incarnations = append(p.Incarnations, 5)
 		b := w.broker(id)
 		b.Fenced = slices.Contains(s.down, id)
-		if slices.Contains(s.oldBinary, id) {
-			b.Features = nil
+		if slices.Contains(s.silent, id) {
+			w.v.logEndStateOf(id).queriedAt = w.v.now.Add(-w.v.sessions.timeout)
 		}
 		if slices.Contains(s.missing, id) {
 			p.Directories[i] = model.MissingDirectory
@@ -103,15 +101,13 @@ func TestWhomAComparisonOfLogsElectsOrWaitsFor(t *testing.T) {
 		want int32
 	}{
 		"the last one has not reported":     {situation{last: one}, waits},
-		"it cannot report":                  {situation{last: one, oldBinary: one}, 1},
-		"and another was in sync before":    {situation{last: one, oldBinary: one, former: brokerIDs{2}}, waits},
 		"the longest log is down again":     {situation{last: both, down: one, ends: endingAt(20, 10, 10)}, waits},
 		"an equal log is down again":        {situation{last: both, down: one, ends: endingAt(10, 10, 10)}, 2},
 		"a member of the ELR is down again": {situation{last: both, elr: one, down: one, ends: endingAt(10, 10, 10)}, waits},
 		"an outsider has more":              {situation{last: both, ends: endingAt(10, 10, 20)}, 3},
 		"that outsider is down":             {situation{last: both, down: brokerIDs{3}, ends: endingAt(10, 10, 20)}, 1},
 		"an outsider has not reported":      {situation{last: both, ends: endingAt(10, 10)}, waits},
-		"that outsider cannot report":       {situation{last: both, oldBinary: brokerIDs{3}, ends: endingAt(10, 10)}, 1},
+		"that outsider does not answer":     {situation{last: both, silent: brokerIDs{3}, ends: endingAt(10, 10)}, 1},
 		"a missing disk may have committed records": {situation{last: both, missing: one, ends: endingAt(10, 10, 10),
 			integrity: &metadata.Integrity{CompactedBelow: 11}}, waits},
 	} {
@@ -120,7 +116,7 @@ func TestWhomAComparisonOfLogsElectsOrWaitsFor(t *testing.T) {
 		require.Equal(t, c.want, change.electByLogs().leader, name)
 	}
 
-	c := situation{last: brokerIDs{1, 2}, oldBinary: one, ends: endingAt(20, 10, 10)}.change(t)
+	c := situation{last: brokerIDs{1, 2}, silent: one, ends: endingAt(20, 10, 10)}.change(t)
 	c.renew(1)
 	require.NotEqualValues(t, 1, c.electByLogs().leader, "its report was about the log that it has lost")
 }
@@ -152,7 +148,6 @@ func TestCommittedRecordsOutweighTheEpochThatReusedTheirOffsets(t *testing.T) {
 		"the other continues it":       {situation{last: both, ends: logsByID{1: committed, 2: reusing(20, 15)}}, 2},
 		"it has no record left":        {situation{last: both, ends: logsByID{1: {Offset: 20, HighWatermark: 20}, 2: reusing(10, 15)}}, 2},
 		"it was given up":              {situation{last: brokerIDs{2}, ends: conflict}, 2},
-		"that would not be known":      {situation{last: both, ends: conflict, level: metadata.LevelLogIntegrity - 1}, 2},
 	} {
 		change := c.change(t)
 		require.Equal(t, c.want, change.mostComplete(brokerIDs{1, 2}), name)
@@ -170,20 +165,17 @@ func TestCommittedRecordsOutweighTheEpochThatReusedTheirOffsets(t *testing.T) {
 func TestWhatAForcedElectionReportsAndRenews(t *testing.T) {
 	one, away := brokerIDs{1}, brokerIDs{2, 3}
 	unfinished := logsByID{1: {Offset: 10, Unfinished: true}}
-	const early = metadata.LevelLogIntegrity - 1
 	for name, c := range map[string]struct {
 		situation
 		loss    dataloss.Kind
 		renewed brokerIDs
 	}{
-		"the logs decide":       {situation{last: one, ends: endingAt(10)}, "", nil},
-		"a short log":           {situation{last: away, ends: endingAt(10)}, dataloss.UncleanElection, nil},
-		"an unknown log":        {situation{last: away, oldBinary: one}, dataloss.UncleanElection, nil},
-		"an empty log":          {situation{last: away, ends: endingAt(0)}, dataloss.EmptyLeader, nil},
-		"an unfinished copy":    {situation{last: away, ends: unfinished}, dataloss.UncleanElection, away},
-		"at an early level":     {situation{last: away, ends: unfinished, level: early}, dataloss.UncleanElection, nil},
-		"a lost table":          {situation{last: away, missing: one, compacted: true}, dataloss.EmptyLeader, brokerIDs{1, 2, 3}},
-		"one at an early level": {situation{last: away, missing: one, compacted: true, level: early}, dataloss.EmptyLeader, one},
+		"the logs decide":    {situation{last: one, ends: endingAt(10)}, "", nil},
+		"a short log":        {situation{last: away, ends: endingAt(10)}, dataloss.UncleanElection, nil},
+		"an unknown log":     {situation{last: away, silent: one}, dataloss.UncleanElection, nil},
+		"an empty log":       {situation{last: away, ends: endingAt(0)}, dataloss.EmptyLeader, nil},
+		"an unfinished copy": {situation{last: away, ends: unfinished}, dataloss.UncleanElection, away},
+		"a lost table":       {situation{last: away, missing: one, compacted: true}, dataloss.EmptyLeader, brokerIDs{1, 2, 3}},
 	} {
 		c.down = away
 		change, r := c.forced(t)
@@ -249,11 +241,8 @@ func TestAnyOneFieldMakesAChange(t *testing.T) {
 	}
 }
 
-func TestMissingReplicaDoesNotWaitForALeaderThatNeverReports(t *testing.T) {
-	s := situation{leader: 1, isr: brokerIDs{1, 2}, last: brokerIDs{3}, missing: brokerIDs{3}}
-	require.Nil(t, s.change(t).record())
-	s.oldBinary = brokerIDs{1}
-	require.Equal(t, []int64{5, 5, nextIncarnation}, s.change(t).record().Incarnations)
+func TestMissingReplicaWaitsForTheLeadersReport(t *testing.T) {
+	require.Nil(t, situation{leader: 1, isr: brokerIDs{1, 2}, last: brokerIDs{3}, missing: brokerIDs{3}}.change(t).record())
 }
 
 func TestPreferredElectionTakesAnImpairedBrokerOnlyIfNobodyLeads(t *testing.T) {

@@ -23,7 +23,7 @@ func (v *view) alterReassignment(
 	t := v.img.Topic(topic)
 	queued := t.QueuedMove(asked.Partition)
 	step := private.StartMove
-	if v.img.QueuesMoves() && asked.Replicas != nil {
+	if asked.Replicas != nil {
 		step = private.MoveStepOf(asked)
 	}
 	if step == private.StartQueuedMove && !slices.Equal(queued, asked.Replicas) {

@@ -76,14 +76,8 @@ func TestQueuedMoveLeavesTheQueueOnlyIfItIsRefusedItself(t *testing.T) {
 	require.Empty(t, w.listMoves().Topics)
 }
 
-func TestQueuedMovesWaitForTheirLevel(t *testing.T) {
-	w := newWorld(t, 3)
-	w.create("t", []int32{1, 2})
-	require.True(t, private.HasQueueMark(&w.listMoves().UnknownTags))
-	w.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelQueuedMoves - 1})
-	require.False(t, private.HasQueueMark(&w.listMoves().UnknownTags))
-	require.Zero(t, w.stepMove(private.QueueMove, 3, 2))
-	require.Equal(t, []int32{3}, w.part("t", 0).Adding)
+func TestTheListOfMovesShowsThatTheyCanBeQueued(t *testing.T) {
+	require.True(t, private.HasQueueMark(&newWorld(t, 1).listMoves().UnknownTags))
 }
 
 func TestQueuedMoveGivesNewPartitionsItsReplicationFactor(t *testing.T) {

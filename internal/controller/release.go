@@ -65,7 +65,7 @@ func awaitedInVain(p *metadata.Partition, b *metadata.Broker) bool {
 }
 
 // releaseCostly renews the replicas of a coordinator's topic that the leader finds cheaper to rebuild than to wait for. They must have
-// been absent for delete.retention.ms, and enough others must be in sync (R16). A leader of release 0.7.0 asks for users' topics too.
+// been absent for delete.retention.ms, and enough others must be in sync (R16).
 func (c *partitionChange) releaseCostly(replicas []metadata.Replica) {
 	if !c.v.cfg.Cleaner.RebuildsWhenCheaper || !model.IsInternalTopic(c.topicName) {
 		return
@@ -184,8 +184,7 @@ func clearAbsence(b *metadata.Broker) []metadata.Record {
 }
 
 func absenceDue(v *view, _ time.Time) time.Time {
-	rebuilds := v.cfg.Cleaner.RebuildsWhenCheaper && v.img.BoundsRemovalWaits()
-	if v.cfg.Cleaner.ReplicaTimeout < 0 && !rebuilds {
+	if v.cfg.Cleaner.ReplicaTimeout < 0 && !v.cfg.Cleaner.RebuildsWhenCheaper {
 		return time.Time{}
 	}
 	return v.nowOrNext(v.sessions.unrecorded(v.img, v.now))

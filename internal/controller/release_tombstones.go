@@ -15,11 +15,7 @@ import (
 // releaseTombstones answers ReleaseTombstones (private). It records which tombstones the replicas may remove.
 func (v *view) releaseTombstones(req *private.ReleaseTombstonesRequest) decision {
 	resp := &private.ReleaseTombstonesResponse{}
-	_, err := v.checkBroker(req.BrokerID, req.BrokerEpoch)
-	if err == nil && !v.img.TracksRemovals() {
-		err = kerr.UnsupportedVersion
-	}
-	if err != nil {
+	if _, err := v.checkBroker(req.BrokerID, req.BrokerEpoch); err != nil {
 		resp.ErrorCode, _ = answerOf(err)
 		return decision{response: resp}
 	}
@@ -60,7 +56,7 @@ func (v *view) nextRemoval(id model.PartitionID, broker int32, p *private.Tombst
 		coord.Release{Below: next.Below, LeaderEpoch: next.LeaderEpoch, Basis: v.img.ReleaseBasis(t.Name, broker)},
 		t.Partition(id.Partition).LeaderEpoch)
 	if p.Below > next.Below || p.LeaderEpoch != next.LeaderEpoch {
-		if p.ReleasedMs != next.ReleasedMs && v.img.KeepsReaderNotes() {
+		if p.ReleasedMs != next.ReleasedMs {
 			next.PreviousMs = next.ReleasedMs
 		}
 		next.ReleasedMs, next.ExposedMs = p.ReleasedMs, p.ExposedMs

@@ -11,9 +11,8 @@ import (
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
-func TestReleaseNeedsTheLevelTheLeaderAndThePresentConfig(t *testing.T) {
+func TestReleaseNeedsTheLeaderAndThePresentConfig(t *testing.T) {
 	w := newWorld(t, 2)
-	w.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelGroupHolds - 1})
 	w.create("a", []int32{1, 2})
 	id, basis := w.v.img.Topic("a").ID, w.v.img.ReleaseBasis("a", 1)
 	release := func(broker, epoch int32, below int64) error {
@@ -21,11 +20,6 @@ func TestReleaseNeedsTheLevelTheLeaderAndThePresentConfig(t *testing.T) {
 			Partitions: []private.TombstoneRelease{{TopicID: id, LeaderEpoch: epoch, Basis: basis, Below: below}}})
 		return kerr.ErrorForCode(append(resp.ErrorCodes, resp.ErrorCode)[0])
 	}
-	require.ErrorIs(t, release(1, 0, 5), kerr.UnsupportedVersion)
-	require.Contains(t, w.setTierConfigs("a", metadata.HeldGroupsKey, "*"), "kbroker feature upgrade")
-
-	w.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelGroupHolds})
-	require.True(t, w.v.img.Untracked(id))
 	require.NoError(t, release(1, 0, 5))
 	require.ErrorIs(t, release(1, 0, 4), kerr.InvalidUpdateVersion)
 	require.ErrorIs(t, release(2, 0, 6), kerr.NotLeaderForPartition)

@@ -1,7 +1,6 @@
 package controller
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -20,7 +19,7 @@ func (v *view) restoreMetadata(req *private.RestoreMetadataRequest) decision {
 	restoring := *v
 	restoring.exemptFromPolicy = true
 	records, err := metadata.DecodeBatch(req.Records)
-	switch err = cmp.Or(v.img.RequireLevel(metadata.LevelTieredStorage, "Restores"), err); {
+	switch {
 	case err != nil:
 		err = refuse(kerr.InvalidRequest, "%v", err)
 	case len(records) > private.MaxRestoredRecords || len(req.Topic.LeaderEpochs) > private.MaxRestoredPartitions:

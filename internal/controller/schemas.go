@@ -38,9 +38,6 @@ func (v *view) schemaIDs(req *private.SchemaIDsRequest) decision {
 }
 
 func (v *view) checkSchemaIDs(req *private.SchemaIDsRequest, highest int32) error {
-	if err := v.img.RequireLevel(metadata.LevelSchemaRegistry, "changes of schemas"); err != nil {
-		return refuse(kerr.UnsupportedVersion, "%v", err)
-	}
 	switch {
 	case !strings.HasPrefix(req.Context, "."):
 		return refuse(kerr.InvalidRequest, "The name of a schema context begins with a dot.")

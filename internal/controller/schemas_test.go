@@ -6,19 +6,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/metadata"
 )
 
-func TestSchemaValidationWaitsForItsLevel(t *testing.T) {
+func TestConfigsOfSchemaValidationAreChecked(t *testing.T) {
 	const enable, strategy = "confluent.value.schema.validation", "confluent.key.subject.name.strategy"
 	w := newWorld(t, 2)
-	w.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelSchemaValidation - 1})
 	w.create("a", []int32{1, 2})
 	w.create(model.SchemasTopic, []int32{1, 2})
-	require.Contains(t, w.setTierConfigs("a", enable, "false"), "kbroker feature upgrade")
-	require.Contains(t, w.setTierConfigs("a", strategy, "RecordNameStrategy"), "kbroker feature upgrade")
 
-	w.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelSchemaValidation})
 	require.Empty(t, w.setTierConfigs("a", enable, "true"))
 	require.Contains(t, w.setTierConfigs("a", strategy, "example.Own"), "Use TopicNameStrategy")
 	require.Contains(t, w.setTierConfigs(model.SchemasTopic, enable, "true"), "no schema ids")

@@ -100,7 +100,7 @@ func (v *view) learnFromMistake(id int32, e *session) {
 	}
 	e.wronglyEvicted, e.allowedSilence = v.now, min(2*max(e.allowedSilence, v.overdueAfter()), v.sessions.timeout)
 	e.ignoreRefusals = e.ignoreRefusals || e.evicted == refusedConnections
-	e.refusedAlive = e.evicted == refusedConnections && v.recordsImpairments()
+	e.refusedAlive = e.evicted == refusedConnections
 	e.evicted = noEvidence
 	v.sessions.counts.returns.Add(1)
 	v.log.Warn("a suspected broker is back without a restart: it was stalled or cut off", zap.Int32("broker", id), zap.Duration("next_timeout", e.allowedSilence))

@@ -15,7 +15,7 @@ import (
 //
 // The report shows that the leader has outlived the replica's departure, and bounds what the replica can hold. Without it a
 // replica that left first may have left only because it was the first to restart after a crash of all. A member of the ELR
-// stays in LastKnownELR. Below LevelRecovery there is no FormerISR, and the report makes the partition forget the replica.
+// stays in LastKnownELR.
 
 // lastInSync returns the ISR before the change, followed by LastKnownELR. The replica that was in sync most recently is first.
 func (c *partitionChange) lastInSync() []int32 {
@@ -58,9 +58,6 @@ func (c *partitionChange) setSyncHistory(r *metadata.PartitionChangeRecord) {
 	}
 	forgotten := slices.Concat(isr, c.renewed, c.abandoned)
 	last := lists.Without(c.lastInSync(), forgotten)
-	if leader != model.NoLeader && !c.v.reportsLogEnds(leader) {
-		last = nil // such a leader would never report, and its coordinators would wait for these replicas
-	}
 	var former metadata.FormerISR
 	if c.old.FormerISR != nil {
 		former = *c.old.FormerISR
@@ -77,7 +74,7 @@ func (c *partitionChange) setSyncHistory(r *metadata.PartitionChangeRecord) {
 	if !slices.Equal(last, c.old.LastKnownELR) {
 		r.LastKnownELR = present(last) // mutant: forget-last-known
 	}
-	if !former.Equal(c.old.FormerISR) && c.v.img.Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelRecovery {
+	if !former.Equal(c.old.FormerISR) {
 		r.FormerISR = new(former)
 	}
 }

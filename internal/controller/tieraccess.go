@@ -9,9 +9,6 @@ import (
 
 // setTierAccess makes the cluster a copy that only reads its store, or takes a step back from that.
 func (v *view) setTierAccess(r *metadata.TierAccessRecord) ([]metadata.Record, error) {
-	if err := v.img.RequireLevel(metadata.LevelTierAccess, "Read-only restores"); err != nil {
-		return nil, refuse(kerr.InvalidRequest, "%v", err)
-	}
 	switch store := v.img.TierStore(); {
 	case r.Access == store.Access, r.Access == metadata.TierTakingOver && store.Access == metadata.TierOwned:
 		return nil, nil
@@ -27,9 +24,6 @@ func (v *view) setTierAccess(r *metadata.TierAccessRecord) ([]metadata.Record, e
 // Leader and PartitionEpoch must be the present ones, which a deposed leader does not know. With Recovering, the leader continues
 // the tier as after an unclean election, and those that Replicas leaves out set their logs aside.
 func (v *view) reelect(r *metadata.PartitionRecord) ([]metadata.Record, error) {
-	if err := v.img.RequireLevel(metadata.LevelTierAccess, "Tiers that are ahead of the cluster"); err != nil {
-		return nil, refuse(kerr.InvalidRequest, "%v", err)
-	}
 	t, want := v.img.TopicByID(r.TopicID), &r.State
 	if t == nil || !t.Tiered() || t.Partition(r.Index) == nil {
 		return nil, refuse(kerr.InvalidRequest, "The partition does not exist or is not tiered.")

@@ -60,7 +60,7 @@ func (c *partitionChange) endTier() *metadata.PartitionChangeRecord {
 	c.newLeaderEpoch, c.newPartitionEpoch = true, true
 	c.integrity.TierFloor, c.integrity.Downloaded = 0, nil
 	// The tier has not waited for the replicas that are out of sync, so they may have missed a tombstone or a marker.
-	if (floor > 0 || !c.v.img.TracksIntegrity()) && !c.old.Recovering {
+	if floor > 0 && !c.old.Recovering {
 		c.released = append(c.released, lists.Without(c.replicas, c.isr)...)
 	}
 	if floor > 0 {
@@ -79,7 +79,7 @@ func (v *view) downloadsTier(t *metadata.Topic) bool {
 // takeTierProgress applies what a report says about a tiered log.
 func (c *partitionChange) takeTierProgress(broker int32, report metadata.LogReport) {
 	t, self := c.v.img.TopicByID(c.topic), c.old.Replica(broker)
-	if !t.Tiered() || !c.v.img.TracksIntegrity() {
+	if !t.Tiered() {
 		return
 	}
 	c.integrity.TierFloor = max(c.integrity.TierFloor, report.TierFloor)

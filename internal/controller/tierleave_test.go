@@ -43,19 +43,6 @@ func TestTierStaysUntilTheReportsOfDownloadsHold(t *testing.T) {
 	require.True(t, w.part("a", 0).WentBack(2, 6), "a copy of the disk from before the removals")
 }
 
-func TestLeavingTheTierBelowItsLevel(t *testing.T) {
-	w := newWorldWithStore(t)
-	w.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelTieredStorage})
-	w.create("a", []int32{1, 2})
-	require.Empty(t, w.setTierConfigs("a", config.TopicTierKey, "true"))
-	require.Contains(t, w.setTierConfigs("a", config.LeaveKey, "download"), "kbroker feature upgrade")
-	w.silence(2)
-	before := w.part("a", 0).Incarnation(2)
-	require.Empty(t, w.setTierConfigs("a", config.TopicTierKey, "false", "remote.log.delete.on.disable", "true"))
-	require.Greater(t, w.part("a", 0).Incarnation(2), before, "nobody knows whether it has missed a tombstone")
-	require.Nil(t, w.part("a", 0).Integrity)
-}
-
 func TestDiscardSparesTheReplicasThatMayBeComplete(t *testing.T) {
 	for _, absent := range [][]int32{{2}, {2, 1}} {
 		w := newWorldWithStore(t)

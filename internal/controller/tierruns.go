@@ -51,7 +51,7 @@ func (v *view) tierRunsAtHeartbeat(brokerEpoch int64) []metadata.Record {
 	switch {
 	case runs.SurvivedBy(brokerEpoch):
 		return []metadata.Record{&metadata.TierRunsRecord{Runs: runs.AllDecided()}}
-	case runs.Tracked() || !ownsStore || v.img.Feature(metadata.FeatureKbrokerVersion) < metadata.LevelTierRuns:
+	case runs.Tracked() || !ownsStore:
 		return nil
 	}
 	// Nothing is known about the time before the first run. Leaders that have compared their logs already clear these marks at once.

@@ -76,9 +76,6 @@ func (v *view) checkNewTier(topic string) error {
 	if isCoordinatorTopic(topic) {
 		return refuse(kerr.InvalidConfig, "The internal topic %s cannot be tiered, because a coordinator loads its state from the disk.", topic)
 	}
-	if err := v.img.RequireLevel(metadata.LevelTieredStorage, "Tiered topics"); err != nil {
-		return refuse(kerr.InvalidConfig, "%v", err)
-	}
 	for b := range v.img.Brokers() {
 		switch state := v.tierOf(b); {
 		case !state.tierKnown:
@@ -101,9 +98,6 @@ func (v *view) switchTier(res metadata.ConfigResource, current, next map[string]
 	switch {
 	case t.Tiered():
 		delay := settings.TierDeleteDelay(v.cfg, v.img, t) // Earlier backups of the disks need the tier.
-		if v.img.Feature(metadata.FeatureKbrokerVersion) < metadata.LevelTierAccess {
-			delay = 0 // Release 0.3.0 takes every kept tier for that of a deleted topic, and would save the topic twice.
-		}
 		return append([]metadata.Record{&metadata.TopicTierRecord{TopicID: t.ID}}, v.deleteTier(t, delay)...)
 	case !config.AsksForTier(next):
 		return nil
@@ -138,7 +132,7 @@ func (v *view) takeTierReport(req *kmsg.BrokerHeartbeatRequest, d decision) deci
 	v.sessions.of(req.BrokerID, req.BrokerEpoch, v.now).tierState = tierState{tierKnown: true, tier: report}
 	d.records = append(d.records, v.tierRunsAtHeartbeat(req.BrokerEpoch)...)
 	switch {
-	case report == nil || report.Owner.IsZero() || v.img.Feature(metadata.FeatureKbrokerVersion) < metadata.LevelTieredStorage:
+	case report == nil || report.Owner.IsZero():
 	case report.Owner == v.img.TierStore().Owner:
 		d.records = append(d.records, v.advanceTierDeletions(report)...)
 		if store := v.img.TierStore(); store.Location == "" && report.Location != "" { // a recovery has lost it

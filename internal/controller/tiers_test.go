@@ -72,17 +72,6 @@ func TestTierIsRefusedWithItsCause(t *testing.T) {
 	require.Empty(t, w.createWithTier("b"), "a new controller has heard no broker yet")
 }
 
-func TestTierWaitsForItsLevel(t *testing.T) {
-	w := newWorld(t, 1)
-	w.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelTieredStorage - 1})
-	w.create("a", []int32{1})
-	w.reportTier(1, firstStore)
-	require.Zero(t, w.v.img.TierStore())
-	require.Contains(t, w.createWithTier("b"), "kbroker feature upgrade")
-	require.Contains(t, w.setTierConfigs("a", "remote.storage.enable", "true"), "kbroker feature upgrade")
-	require.Contains(t, w.setTierConfigs("a", "remote.upload.interval.ms", "5"), "kbroker feature upgrade")
-}
-
 func TestTopicThatKafkaTieredGetsNoTier(t *testing.T) {
 	w := newWorldWithStore(t)
 	w.create("a", []int32{1})

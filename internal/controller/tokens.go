@@ -13,9 +13,6 @@ func (v *view) checkTokensEnabled() error {
 	if v.cfg.DelegationTokenSecret() == "" {
 		return refuse(kerr.DelegationTokenAuthDisabled, "delegation.token.secret.key is not set on controller %d", v.self.nodeID)
 	}
-	if err := v.img.RequireLevel(metadata.LevelSecurity, "delegation tokens"); err != nil {
-		return refuse(kerr.DelegationTokenAuthDisabled, "%v", err)
-	}
 	return nil
 }
 

@@ -16,27 +16,6 @@ import (
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
-func TestCredentialsAndTokensWaitForTheFeatureLevel(t *testing.T) {
-	cfg, _, err := config.Load(config.Options{Overrides: []string{"delegation.token.secret.key=k"}})
-	require.NoError(t, err)
-	old := &view{img: metadata.Empty(), cfg: cfg, log: zap.NewNop(), rng: rand.New(rand.NewPCG(1, 2)), who: Caller{Principal: identity.User("a")}}
-	upgraded, err := old.with(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelSecurity})
-	require.NoError(t, err)
-
-	alter := &kmsg.AlterUserSCRAMCredentialsRequest{Upsertions: []kmsg.AlterUserSCRAMCredentialsRequestUpsertion{
-		{Name: "a", Mechanism: 1, Iterations: 4096, Salt: []byte("s"), SaltedPassword: []byte("p")},
-	}}
-	d := old.alterUserSCRAMCredentials(alter)
-	require.Empty(t, d.records)
-	require.Contains(t, *d.response.(*kmsg.AlterUserSCRAMCredentialsResponse).Results[0].ErrorMessage, "SCRAM credentials need kbroker.version 1")
-	require.Len(t, upgraded.alterUserSCRAMCredentials(alter).records, 1)
-
-	d = old.createDelegationToken(&kmsg.CreateDelegationTokenRequest{})
-	require.Empty(t, d.records)
-	require.Equal(t, kerr.DelegationTokenAuthDisabled.Code, d.response.(*kmsg.CreateDelegationTokenResponse).ErrorCode)
-	require.Len(t, upgraded.createDelegationToken(&kmsg.CreateDelegationTokenRequest{}).records, 1)
-}
-
 func TestLastCredentialOfAUserTakesItsTokensAlong(t *testing.T) {
 	cfg, _, err := config.Load(config.Options{})
 	require.NoError(t, err)
@@ -44,7 +23,6 @@ func TestLastCredentialOfAUserTakesItsTokensAlong(t *testing.T) {
 		return &metadata.DelegationTokenRecord{Token: metadata.DelegationToken{ID: id, Owner: identity.User(owner), Requester: identity.User(requester)}}
 	}
 	v, err := (&view{img: metadata.Empty(), cfg: cfg, log: zap.NewNop()}).with(
-		&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelSecurity},
 		token("own", "a", "a"), token("given", "a", "b"), token("requested", "b", "a"), token("other", "b", "b"))
 	require.NoError(t, err)
 	alter := func(req *kmsg.AlterUserSCRAMCredentialsRequest) int {

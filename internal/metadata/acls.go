@@ -47,10 +47,10 @@ func compareACLs(a, b *ACL) int {
 		strings.Compare(a.Host, b.Host), cmp.Compare(a.Operation, b.Operation), cmp.Compare(a.Permission, b.Permission))
 }
 
-// ACLRecord adds an ACL that the image does not have. It needs LevelSecurity.
+// ACLRecord adds an ACL that the image does not have.
 type ACLRecord struct{ ACL ACL }
 
-// RemoveACLRecord removes an ACL that the image has. It needs LevelSecurity.
+// RemoveACLRecord removes an ACL that the image has.
 type RemoveACLRecord struct{ ACL ACL }
 
 func (*ACLRecord) kind() recordKind       { return kindACL }
@@ -101,7 +101,7 @@ func (img *Image) RequireGroupACLs() error {
 	if img.underKRaft {
 		return errors.New("the controllers run Apache Kafka, which ignores ACLs for groups: finish the takeover")
 	}
-	return img.RequireLevel(LevelGroupACLs, "ACLs for groups")
+	return nil
 }
 
 // HasACL reports whether the image has exactly this ACL.

@@ -12,7 +12,7 @@ import (
 	"github.com/kbroker/kbroker/internal/metadata/scram"
 )
 
-// These records need LevelSecurity. A Delta does not list them: every login reads the newest image.
+// A Delta does not list these records: every login reads the newest image.
 const (
 	kindSCRAMCredential       recordKind = 20
 	kindRemoveSCRAMCredential recordKind = 21

@@ -12,8 +12,12 @@ const kindDeletedTopic recordKind = 60
 // maxDeletedTopics is how many deletions an image remembers. A broker that has missed more keeps the older logs as strays.
 const maxDeletedTopics = 10_000
 
+// firstLevelWithDeletedTopics is the level of FeatureKbrokerVersion from which an image remembers deletions. A replay of an older log
+// must yield what the nodes of that time have put in their snapshots.
+const firstLevelWithDeletedTopics = 5
+
 // DeletedTopicRecord remembers that a topic was deleted on purpose, so that a broker that was down can remove its logs. Only
-// snapshots have it, because in the log the RemoveTopicRecord says the same. It needs LevelDeletedTopics.
+// snapshots have it, because in the log the RemoveTopicRecord says the same.
 type DeletedTopicRecord struct {
 	Name string
 	ID   model.UUID

@@ -11,7 +11,7 @@ import (
 
 func TestTheNewestDeletionsAreRememberedAcrossASnapshot(t *testing.T) {
 	nth := func(i int) model.UUID { return model.UUID{1, byte(i >> 8), byte(i)} }
-	records := []Record{&FeatureRecord{Name: FeatureKbrokerVersion, Level: LevelDeletedTopics}}
+	records := []Record{&FeatureRecord{Name: FeatureKbrokerVersion, Level: firstLevelWithDeletedTopics}}
 	for i := range maxDeletedTopics + 1 {
 		records = append(records, &TopicRecord{Name: "t", ID: nth(i)}, &RemoveTopicRecord{ID: nth(i)})
 	}

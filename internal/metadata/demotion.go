@@ -4,7 +4,7 @@ import "errors"
 
 const kindBrokerDemoted recordKind = 120
 
-// BrokerDemotedRecord sets Broker.Demoted of the registration with the given epoch. It needs LevelDemotion.
+// BrokerDemotedRecord sets Broker.Demoted of the registration with the given epoch.
 type BrokerDemotedRecord struct {
 	ID      int32
 	Epoch   int64
@@ -31,5 +31,5 @@ func (img *Image) RequireDemotions() error {
 		return errors.New("the controllers of Apache Kafka cannot demote a broker: finish the takeover, " +
 			"or put other replicas first with 'kbroker reassign start'")
 	}
-	return img.RequireLevel(LevelDemotion, "demotions")
+	return nil
 }

@@ -13,7 +13,7 @@ const (
 // ErasureForbiddenKey is the topic config that rules out erasing records. Once it is true, it cannot be changed or removed.
 const ErasureForbiddenKey = "record.erasure.forbidden"
 
-// EraseRecord adds a request to a partition's list of erased records. It needs LevelRecordErasure. A Delta lists the partition,
+// EraseRecord adds a request to a partition's list of erased records. A Delta lists the partition,
 // although its epochs stay as they are.
 type EraseRecord struct {
 	ID      model.PartitionID
@@ -27,7 +27,7 @@ func NewEraseRecord(id model.PartitionID, request erased.Request) *EraseRecord {
 	return &EraseRecord{ID: id, Request: request.ID, Ranges: string(erased.Encode(request.Ranges))}
 }
 
-// DropErasedRecord replaces the lowest entries of that list by a floor. It needs LevelRecordErasure.
+// DropErasedRecord replaces the lowest entries of that list by a floor.
 type DropErasedRecord struct {
 	ID    model.PartitionID
 	Floor erased.Floor
@@ -47,9 +47,9 @@ func (t *Topic) HasErased() bool { return t != nil && t.erased != nil }
 // ErasedBytes returns the size of all lists of erased records, which record.erasure.max.bytes limits.
 func (img *Image) ErasedBytes() int64 { return img.erasedBytes }
 
-// RequireRecordErasure returns an error with the remedy unless every node can apply a list of erased records.
+// RequireRecordErasure returns an error with the remedy unless the controllers can store a list of erased records.
 func (img *Image) RequireRecordErasure() error {
-	return img.requireOwnLevel(LevelRecordErasure, "erasures of records")
+	return img.Policy().RequireOwnControllers("erasures of records")
 }
 
 // erasureRecord changes the list of one partition.

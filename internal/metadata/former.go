@@ -6,7 +6,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
-// kindFormerISRChange is a PartitionChangeRecord that sets FormerISR. It needs LevelRecovery.
+// kindFormerISRChange is a PartitionChangeRecord that sets FormerISR.
 const kindFormerISRChange recordKind = 30
 
 // FormerISR lists replicas that were in sync once, together with a bound on what they held then. An election after a crash

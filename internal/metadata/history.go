@@ -8,8 +8,8 @@ import (
 
 const kindHistory recordKind = 34
 
-// HistoryRecord says how a metadata log began. It needs LevelRecovery, and is written when a cluster is founded or recovered.
-// A cluster that was founded at a lower level has none.
+// HistoryRecord says how a metadata log began. It is written when a cluster is founded or recovered.
+// A cluster that was founded before release 0.3.0 has none.
 type HistoryRecord struct {
 	// ID is random. It tells apart two clusters that were given the same cluster id. It never changes.
 	ID model.UUID

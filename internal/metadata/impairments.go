@@ -8,7 +8,7 @@ import (
 
 const kindBrokerImpaired recordKind = 32
 
-// BrokerImpairedRecord replaces Broker.Impairments of the registration with the given epoch. It needs LevelRecovery.
+// BrokerImpairedRecord replaces Broker.Impairments of the registration with the given epoch.
 type BrokerImpairedRecord struct {
 	ID          int32
 	Epoch       int64

@@ -6,7 +6,6 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
-// Both kinds need LevelLogIntegrity.
 const (
 	// kindIntegrityChange is a PartitionChangeRecord that sets Integrity.
 	kindIntegrityChange    recordKind = 37
@@ -33,13 +32,12 @@ type Integrity struct {
 	TierFloor int64
 	// Downloaded are the members of the ISR whose disks durably have the whole log, while the topic is leaving its tier.
 	Downloaded []Replica
-	// LossEpoch is the first leader epoch after the last event that may have cost acknowledged records: a crash of all in-sync replicas,
-	// or an unclean election. It changes and counts only while Image.UsesSyncMarkers holds.
+	// LossEpoch was written at level 5 of FeatureKbrokerVersion. Nothing acts on it, but stored records have it.
 	LossEpoch int32
-	// Rises say when the limits of compaction rose, oldest first. They need LevelRemovalWaits.
+	// Rises say when the limits of compaction rose, oldest first.
 	Rises []LimitRise
 	// Rebuilt are the present replicas that replace a log which compaction has stopped waiting for, while enough others were in sync. An
-	// unclean election empties the list, because such a log may matter again. It needs LevelRemovalWaits.
+	// unclean election empties the list, because such a log may matter again.
 	Rebuilt []Replica
 }
 
@@ -120,16 +118,6 @@ func (c *coder) replicas(v *[]Replica) {
 		c.i32(&r.Broker)
 		c.i64(&r.Incarnation)
 	})
-}
-
-// TracksIntegrity reports whether the controllers maintain Partition.Integrity.
-func (img *Image) TracksIntegrity() bool {
-	return !img.underKRaft && img.Feature(FeatureKbrokerVersion) >= LevelLogIntegrity
-}
-
-// BoundsRemovalWaits reports whether the cluster stores Integrity.Rises, and has replicas compacted or rebuilt that hold up a removal.
-func (img *Image) BoundsRemovalWaits() bool {
-	return !img.underKRaft && img.Feature(FeatureKbrokerVersion) >= LevelRemovalWaits
 }
 
 // Replica returns the present incarnation of a broker's replica.

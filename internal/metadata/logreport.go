@@ -5,7 +5,7 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 // logReportTag, of a partition in an AssignReplicasToDirs request (key 73), holds a LogReport.
 const logReportTag = 0x6b6a
 
-// LogReport is what a broker tells the controller about a log besides its directory. It needs LevelLogIntegrity.
+// LogReport is what a broker tells the controller about a log besides its directory.
 type LogReport struct {
 	// LeaderEpoch is the one in which the report was made.
 	LeaderEpoch int32
@@ -20,7 +20,7 @@ type LogReport struct {
 	Download       DownloadState
 	PartitionEpoch int32
 	// Rises is what a leader wants to have in the partition's Integrity, or nil. Rebuild are the replicas that it finds cheaper to
-	// copy again than to wait for. Both need LevelRemovalWaits.
+	// copy again than to wait for.
 	Rises   []LimitRise
 	Rebuild []Replica
 }

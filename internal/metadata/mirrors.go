@@ -21,7 +21,7 @@ const (
 	kindResumedName     recordKind = 105
 )
 
-// mirrorControlVersion is the version of a record with a field that needs LevelMirrorControl.
+// mirrorControlVersion is the version of a record with a field that release 0.6.0 has added.
 const mirrorControlVersion = 1
 
 // Mirror makes the cluster follow another one, its source. It is immutable (metadata.M1).
@@ -33,7 +33,7 @@ type Mirror struct {
 	selectedAfterSwitch []*regexp.Regexp
 }
 
-// MirrorRecord creates or replaces a mirror. All records of mirrors need LevelMirrors.
+// MirrorRecord creates or replaces a mirror.
 type MirrorRecord struct {
 	Name string
 	// ID tells the mirror from an earlier one of the same name.
@@ -55,7 +55,7 @@ type RemoveMirrorRecord struct{ Name string }
 // PromotedNameRecord notes that a mirror must not copy a topic of that name again, even if the promoted topic is deleted.
 type PromotedNameRecord struct{ Mirror, Topic string }
 
-// ResumedNameRecord takes a PromotedNameRecord back. It needs LevelMirrorControl.
+// ResumedNameRecord takes a PromotedNameRecord back.
 type ResumedNameRecord PromotedNameRecord
 
 // mirrorRecord is one of the records of mirrors.

@@ -73,6 +73,4 @@ func TestOnlyABeginOffsetRaisesTheVersionOfAMirroredPartition(t *testing.T) {
 		read.code(&coder{buf: out.buf, reading: true, version: out.version})
 		require.Equal(t, written, read)
 	}
-	_, err := MirrorProperties{MirrorStartKey: "latest"}.ParseFor(Empty())
-	require.ErrorContains(t, err, "kbroker.version 6")
 }

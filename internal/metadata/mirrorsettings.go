@@ -113,16 +113,6 @@ func (p MirrorProperties) Parse() (*MirrorSettings, error) {
 	return s, nil
 }
 
-// ParseFor is Parse that also refuses a property which some nodes of a cluster may not know.
-func (p MirrorProperties) ParseFor(img *Image) (*MirrorSettings, error) {
-	if _, given := p[MirrorStartKey]; given {
-		if err := img.RequireLevel(LevelMirrorStarts, "mirrors with "+MirrorStartKey); err != nil {
-			return nil, err
-		}
-	}
-	return p.Parse()
-}
-
 func (s *MirrorSettings) set(key, value string) (err error) {
 	switch key {
 	case "topics":

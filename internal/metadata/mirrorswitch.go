@@ -15,7 +15,7 @@ import (
 // afterSwitchVersion is the version of a MirrorRecord with an AfterSwitch.
 const afterSwitchVersion = 2
 
-// AfterSwitch is what an operator has decided since all topics of a mirror were promoted. It needs LevelLateTopics.
+// AfterSwitch is what an operator has decided since all topics of a mirror were promoted.
 type AfterSwitch struct {
 	// Selected has regular expressions for the names that were selected since then. Those are copied.
 	Selected []string
@@ -98,14 +98,14 @@ func (p MirrorProperties) entries(key string) (entries []string) {
 	return entries
 }
 
-// MirrorIsPastSwitch reports whether all topics of a mirror were once promoted, and no promotion has been undone since.
-func (img *Image) MirrorIsPastSwitch(m *Mirror) bool {
-	return (m.Switched || m.AfterSwitch != nil) && img.Feature(FeatureKbrokerVersion) >= LevelLateTopics
+// IsPastSwitch reports whether all topics of the mirror were once promoted, and no promotion has been undone since.
+func (m *Mirror) IsPastSwitch() bool {
+	return m.Switched || m.AfterSwitch != nil
 }
 
 // IsLateTopic reports whether a mirror only watches the source's topic of that name, because it had no copy of it at the switch.
 func (img *Image) IsLateTopic(m *Mirror, topic string) bool {
-	if !img.MirrorIsPastSwitch(m) || !m.Settings.SelectsTopic(topic) || m.Has(img.Topic(topic)) || img.MirrorHasPromoted(m, topic) {
+	if !m.IsPastSwitch() || !m.Settings.SelectsTopic(topic) || m.Has(img.Topic(topic)) || img.MirrorHasPromoted(m, topic) {
 		return false
 	}
 	if img.Topic(topic) != nil { // Selecting a name that is taken copies nothing, so it must not end the report of late writes.

@@ -70,7 +70,7 @@ type PartitionMirror struct {
 	// SwitchOffset is where the log ended at the promotion of a promoted topic, and otherwise at its adoption. It is
 	// model.NoOffset after a failover, which does not wait for the logs, and once the leader has confirmed an adoption.
 	SwitchOffset int64
-	// BeginOffset is where the property start.from has made the copy begin, or 0. It needs LevelMirrorStarts.
+	// BeginOffset is where the property start.from has made the copy begin, or 0.
 	BeginOffset int64
 }
 

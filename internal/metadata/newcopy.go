@@ -17,7 +17,7 @@ func (img *Image) IsNewCopy(p *Partition, broker int32) bool {
 	if p.Directory(broker) == model.ReleasedDirectory {
 		return true
 	}
-	if !img.TracksIntegrity() || !p.HasReplica(broker) {
+	if !img.Policy().Integrity || !p.HasReplica(broker) {
 		return false
 	}
 	if p.Abandoned(broker) {

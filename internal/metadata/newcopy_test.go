@@ -9,14 +9,14 @@ import (
 )
 
 func TestWhichReplicaIsANewCopy(t *testing.T) {
-	img, _, err := Empty().Apply([]Record{&FeatureRecord{Name: FeatureKbrokerVersion, Level: LevelLogIntegrity}})
-	require.NoError(t, err)
+	img, kafka := Empty(), NewBuilder(Empty())
+	kafka.SetUnderKRaft()
 	abandoned := func(list ...Replica) func(*Partition) {
 		return func(p *Partition) { p.Integrity = &Integrity{Abandoned: list} }
 	}
 	for name, c := range map[string]struct {
-		change             func(*Partition)
-		want, atEarlyLevel bool
+		change           func(*Partition)
+		want, underKRaft bool
 	}{
 		"never in sync":           {func(*Partition) {}, true, false},
 		"once in sync":            {func(p *Partition) { p.LastKnownELR = []int32{1} }, false, false},
@@ -30,6 +30,6 @@ func TestWhichReplicaIsANewCopy(t *testing.T) {
 		c.change(p)
 		require.Equal(t, c.want, img.IsNewCopy(p, 1), name)
 		require.Equal(t, c.want && name != "the first incarnation", img.MayHaveReplacedLog(p, 1), name)
-		require.Equal(t, c.atEarlyLevel, Empty().IsNewCopy(p, 1), name)
+		require.Equal(t, c.underKRaft, kafka.Peek().IsNewCopy(p, 1), name)
 	}
 }

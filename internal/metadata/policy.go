@@ -1,5 +1,7 @@
 package metadata
 
+import "fmt"
+
 // Policy says what a node may do, or has to, in the cluster that an image describes. It differs only during and after
 // a takeover from Apache Kafka. Code outside the takeover asks the policy, not who the controllers are.
 type Policy struct {
@@ -7,6 +9,13 @@ type Policy struct {
 	PrivateMessages bool
 	// FeatureLevels means that FeatureKbrokerVersion decides what the controllers can store, and that it can be raised.
 	FeatureLevels bool
+	// OwnRecords means that the controllers store what Apache Kafka does not have: tiers, mirrors, schema ids, erased records,
+	// demotions, faults of disks, and kbroker's own topic configs.
+	OwnRecords bool
+	// Integrity means that the controllers maintain Partition.Integrity, and act on a leader's reports about its log.
+	Integrity bool
+	// Permits means that tombstones are removed only below the Removal of their partition, and that notes about their readers are kept.
+	Permits bool
 	// Incarnations means that the controllers give a replica whose log is lost a new incarnation, and take it out of
 	// the ISR and the ELR. Otherwise its broker must keep an empty log from being elected.
 	Incarnations bool
@@ -33,9 +42,18 @@ func (img *Image) Policy() Policy {
 	own := !img.underKRaft
 	return Policy{
 		PrivateMessages: own, FeatureLevels: own, Incarnations: own, ForwardBrokerConfigs: own, RefuseCopies: own,
-		PromptShutdown: own, ClearTransactional: own, TrustInSync: own,
+		OwnRecords: own, Integrity: own, Permits: own, PromptShutdown: own, ClearTransactional: own, TrustInSync: own,
 		KeepKafkaLayout: !own, VerifyLogs: img.kafkaOrigin, img: img,
 	}
+}
+
+// RequireOwnControllers returns nil unless the cluster has Apache Kafka's controllers. what names the things that need kbroker's, in
+// the plural.
+func (p Policy) RequireOwnControllers(what string) error {
+	if !p.OwnRecords {
+		return fmt.Errorf("%s need kbroker's controllers, and this cluster still has Apache Kafka's: finish the takeover first", what)
+	}
+	return nil
 }
 
 // PrivateMessagesWith reports whether a broker sends and understands kbroker's own requests and tags.

@@ -9,8 +9,8 @@ import (
 
 const kindQueuedMove recordKind = 121
 
-// QueuedMoveRecord stores the target of a reassignment that waits for its turn. An empty target removes it. It needs
-// LevelQueuedMoves. Replicas do not act on it, so a Delta does not list the partition.
+// QueuedMoveRecord stores the target of a reassignment that waits for its turn. An empty target removes it.
+// Replicas do not act on it, so a Delta does not list the partition.
 type QueuedMoveRecord struct {
 	ID     model.PartitionID
 	Target []int32
@@ -26,11 +26,6 @@ func (t *Topic) QueuedMove(index int32) []int32 {
 
 // HasQueuedMoves reports whether any partition has a queued reassignment.
 func (t *Topic) HasQueuedMoves() bool { return len(t.queuedMoves) > 0 }
-
-// QueuesMoves reports whether every node can apply a QueuedMoveRecord.
-func (img *Image) QueuesMoves() bool {
-	return !img.underKRaft && img.Feature(FeatureKbrokerVersion) >= LevelQueuedMoves
-}
 
 func (*QueuedMoveRecord) kind() recordKind { return kindQueuedMove }
 

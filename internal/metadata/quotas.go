@@ -94,7 +94,7 @@ func (q Quotas) Same(o Quotas) bool { return q.entities.tree == o.entities.tree 
 
 const kindClientQuota recordKind = 24
 
-// ClientQuotaRecord sets one limit of an entity. Value 0 removes it. The record needs LevelSecurity.
+// ClientQuotaRecord sets one limit of an entity. Value 0 removes it.
 type ClientQuotaRecord struct {
 	Entity QuotaEntity
 	Key    QuotaKey

@@ -7,7 +7,7 @@ import (
 
 const (
 	kindReaderNote recordKind = 57
-	// kindReaderNoteWithStop is kindReaderNote with Note.Stop. It needs LevelReaderStops.
+	// kindReaderNoteWithStop is kindReaderNote with Note.Stop.
 	kindReaderNoteWithStop recordKind = 91
 )
 
@@ -17,7 +17,7 @@ const (
 	IgnoredReadersKey = "compaction.coordination.ignored.readers"
 )
 
-// ReaderNoteRecord replaces the note about one reader of a partition. An empty note removes it. It needs LevelReaderNotes.
+// ReaderNoteRecord replaces the note about one reader of a partition. An empty note removes it.
 type ReaderNoteRecord struct{ reading.Note }
 
 func (r *ReaderNoteRecord) kind() recordKind {
@@ -69,16 +69,6 @@ func newRemovalRecord(k recordKind) Record {
 	default:
 		return nil
 	}
-}
-
-// KeepsReaderStops reports whether the cluster has reached LevelReaderStops.
-func (img *Image) KeepsReaderStops() bool {
-	return img.Feature(FeatureKbrokerVersion) >= LevelReaderStops
-}
-
-// KeepsReaderNotes reports whether the cluster has reached LevelReaderNotes.
-func (img *Image) KeepsReaderNotes() bool {
-	return img.Feature(FeatureKbrokerVersion) >= LevelReaderNotes
 }
 
 // ReaderNote returns the note about a reader, which is empty if there is none.

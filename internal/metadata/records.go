@@ -108,9 +108,8 @@ type PartitionChangeRecord struct {
 	Directories                                        []model.UUID
 	Incarnations                                       []int64
 	Recovering                                         *bool
-	// FormerISR needs LevelRecovery. A value without replicas clears the field.
+	// A FormerISR without replicas clears the field.
 	FormerISR *FormerISR
-	// Integrity needs LevelLogIntegrity.
 	Integrity *Integrity
 }
 

@@ -37,7 +37,7 @@ type Removal struct {
 	LeaderEpoch int32
 	// ReleasedMs is the Unix time at which Below last rose, or 0 if it is not known.
 	ReleasedMs int64
-	// PreviousMs is the ReleasedMs before this one, or 0. It shows a coordinator that it has not seen a release, and needs LevelReaderNotes.
+	// PreviousMs is the ReleasedMs before this one, or 0. It shows a coordinator that it has not seen a release.
 	PreviousMs int64
 	// ExposedMs is a Unix time. A group that began to read later cannot have seen a value that those tombstones delete.
 	ExposedMs int64
@@ -63,7 +63,7 @@ func (r *Removal) CompactedBelow() int64 {
 	return r.Below
 }
 
-// RemovalRecord replaces the Removal of a partition. It needs LevelGroupHolds.
+// RemovalRecord replaces the Removal of a partition.
 type RemovalRecord struct {
 	ID model.PartitionID
 	Removal
@@ -104,7 +104,7 @@ func (r *RemovalRecord) code(c *coder) {
 	}
 }
 
-// UntrackedRecord marks a topic that may have lost tombstones without a RemovalRecord. Reaching LevelGroupHolds marks
+// UntrackedRecord marks a topic that may have lost tombstones without a RemovalRecord. beginTracking marks
 // all topics, and snapshots keep the marks with this record.
 type UntrackedRecord struct{ TopicID model.UUID }
 
@@ -127,9 +127,6 @@ func (t TopicRemovals) Of(partition int32) *Removal {
 	}
 	return t.partitions[partition]
 }
-
-// TracksRemovals reports whether tombstones are removed only below the Removal of their partition.
-func (img *Image) TracksRemovals() bool { return img.Feature(FeatureKbrokerVersion) >= LevelGroupHolds }
 
 // KeepsRemovalRequests reports whether the cluster has reached LevelRemovalRequests.
 func (img *Image) KeepsRemovalRequests() bool {
@@ -159,7 +156,7 @@ func (img *Image) Removal(id model.PartitionID) *Removal {
 	return img.Removals(id.Topic).Of(id.Partition)
 }
 
-// Untracked reports whether a topic is older than LevelGroupHolds or was restored from its tier, so that a missing Removal proves nothing.
+// Untracked reports whether a topic is older than the permits or was restored from its tier, so that a missing Removal proves nothing.
 func (img *Image) Untracked(topic model.UUID) bool { return img.Removals(topic).untracked }
 
 // ReleaseBasis is a hash of all that tells a leader which groups to wait for and which coordinators to ask. The
@@ -218,10 +215,13 @@ func (b *Builder) markUntracked(topic model.UUID) {
 	b.next.removals = mapPut(b.next.removals, b.token, topic, t)
 }
 
-// beginTracking marks the existing topics if a record raises the level to LevelGroupHolds. A snapshot lists its
+// firstLevelWithPermits is the level of FeatureKbrokerVersion from which a stored log has a RemovalRecord for every removal.
+const firstLevelWithPermits = 3
+
+// beginTracking marks the existing topics if a record raises the level to firstLevelWithPermits or beyond. A snapshot lists its
 // features before its topics, so it marks none.
 func (b *Builder) beginTracking(r *FeatureRecord) {
-	if r.Name != FeatureKbrokerVersion || r.Level < LevelGroupHolds || b.next.TracksRemovals() {
+	if r.Name != FeatureKbrokerVersion || r.Level < firstLevelWithPermits || b.next.Feature(r.Name) >= firstLevelWithPermits {
 		return
 	}
 	for t := range b.next.AllTopics() {
@@ -261,12 +261,4 @@ func changedRemovals(from, to *Image) (ids []model.PartitionID) {
 		}
 	}
 	return ids
-}
-
-// requireOwnLevel is RequireLevel with the right advice during a takeover.
-func (img *Image) requireOwnLevel(level int16, what string) error {
-	if img.underKRaft {
-		return fmt.Errorf("%s need kbroker's controllers, and this cluster still has Apache Kafka's: finish the takeover first", what)
-	}
-	return img.RequireLevel(level, what)
 }

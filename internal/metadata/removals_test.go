@@ -18,7 +18,7 @@ func TestRemovalsSurviveASnapshotAndLeaveOlderImagesAlone(t *testing.T) {
 	p := model.PartitionID{Topic: id(1)}
 	first := apply(Empty(), &TopicRecord{Name: "older", ID: id(1)},
 		&PartitionRecord{TopicID: id(1), State: Partition{Leader: 1, Replicas: []int32{1}, ISR: []int32{1}, Incarnations: []int64{1}, Directories: []model.UUID{{}}}},
-		&FeatureRecord{Name: FeatureKbrokerVersion, Level: LevelGroupHolds}, &TopicRecord{Name: "newer", ID: id(2)},
+		&FeatureRecord{Name: FeatureKbrokerVersion, Level: OldestServedLevel}, &TopicRecord{Name: "newer", ID: id(2)},
 		&RemovalRecord{ID: p, Removal: Removal{Below: 1}})
 	second := apply(Empty(), slices.Collect(apply(first, &RemovalRecord{ID: p, Removal: Removal{Below: 2}}).Records())...)
 	require.Equal(t, []int64{1, 2}, []int64{first.Removal(p).Below, second.Removal(p).Below})

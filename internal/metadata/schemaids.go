@@ -14,9 +14,6 @@ import (
 // FeatureSchemaRegistry is listed in the registration of a broker that serves the schema registry. It is never finalized.
 const FeatureSchemaRegistry = "kbroker.schema.registry"
 
-// LevelSchemaValidation adds the topic configs that validate schema ids, and the counters of DeletedSchemaIDs.
-const LevelSchemaValidation = LevelLogIntegrity
-
 // DeletedSchemaIDs returns the name under which a SchemaIDsRecord holds the highest id that was deleted permanently in a context.
 // No context has a colon in its name.
 func DeletedSchemaIDs(context string) string { return context + ":deleted" }
@@ -31,8 +28,7 @@ const AllSchemaContexts = "*"
 
 const kindSchemaIDs recordKind = 48
 
-// SchemaIDsRecord notes that the schema ids of a context up to Highest may be in use. It never lowers that number. It needs
-// LevelSchemaRegistry.
+// SchemaIDsRecord notes that the schema ids of a context up to Highest may be in use. It never lowers that number.
 type SchemaIDsRecord struct {
 	Context string
 	Highest int32

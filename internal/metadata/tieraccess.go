@@ -4,9 +4,6 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
-// LevelTierAccess adds the records of this file, and the object with which a cluster shows in its store that it runs.
-const LevelTierAccess = LevelLogIntegrity
-
 const (
 	kindTierAccess  recordKind = 46
 	kindLeaderEpoch recordKind = 47

@@ -9,9 +9,6 @@ import (
 // Disks that were put back from a backup look like a restart, but the bucket may have later records. The records of this file let the
 // cluster decide once which of the two has happened. docs/internals/tier-ownership.md explains the design.
 
-// LevelTierRuns adds the records of this file, and the stamps that brokers leave in the bucket when they start.
-const LevelTierRuns int16 = 5
-
 const (
 	kindTierRuns    recordKind = 80
 	kindTierVerdict recordKind = 81
@@ -32,8 +29,8 @@ type TierRun struct {
 	Decided bool
 }
 
-// TierRuns is what a cluster knows about its own restarts, with the oldest run first. It is immutable. It is empty below LevelTierRuns,
-// and unless the cluster owns a bucket.
+// TierRuns is what a cluster knows about its own restarts, with the oldest run first. It is immutable. It is empty
+// unless the cluster owns a bucket.
 type TierRuns []TierRun
 
 // Tracked reports whether the cluster keeps track of its runs.

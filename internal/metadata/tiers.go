@@ -7,7 +7,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 )
 
-// The records of tiered storage. All need LevelTieredStorage.
+// The records of tiered storage.
 const (
 	kindTierStore    recordKind = 40
 	kindTopicTier    recordKind = 41

@@ -9,7 +9,7 @@ func (img *Image) CheckConfigLevel(key string) error {
 	if k == nil || k.Level == 0 {
 		return nil
 	}
-	return img.requireOwnLevel(k.Level, "Topics with "+key)
+	return img.RequireLevel(k.Level, "Topics with "+key)
 }
 
 // MirrorCopiesConfig reports whether the source of a mirror decides a topic config. The others belong to this cluster.

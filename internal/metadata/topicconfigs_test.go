@@ -16,14 +16,12 @@ func TestOwnTopicConfigsHaveLevels(t *testing.T) {
 }
 
 func TestReleasedTopicConfigsKeepTheirColumns(t *testing.T) {
-	for key, level := range map[string]int16{
-		HeldGroupsKey: LevelGroupHolds, HoldTimeoutKey: LevelGroupHolds, ResetClientsKey: LevelReaderNotes, IgnoredReadersKey: LevelReaderNotes,
-		ErasureForbiddenKey: LevelRecordErasure, config.LeaveKey: LevelLogIntegrity, config.UploadIntervalKey: LevelTieredStorage,
-		"confluent.key.schema.validation": LevelSchemaValidation, "confluent.key.subject.name.strategy": LevelSchemaValidation,
-		"confluent.value.schema.validation": LevelSchemaValidation, "confluent.value.subject.name.strategy": LevelSchemaValidation,
-		"min.insync.replicas": 0, "deletion.protection.enable": LevelDeletionProtection,
+	for _, key := range []string{
+		HeldGroupsKey, HoldTimeoutKey, ResetClientsKey, IgnoredReadersKey, ErasureForbiddenKey, config.LeaveKey, config.UploadIntervalKey,
+		"confluent.key.schema.validation", "confluent.key.subject.name.strategy",
+		"confluent.value.schema.validation", "confluent.value.subject.name.strategy", "min.insync.replicas", "deletion.protection.enable",
 	} {
-		assert.Equal(t, level, config.LookupKey(config.ResourceTopic, key).Level, key)
+		assert.LessOrEqual(t, config.LookupKey(config.ResourceTopic, key).Level, OldestServedLevel, key)
 		assert.False(t, MirrorCopiesConfig(key), key)
 	}
 	assert.True(t, MirrorCopiesConfig("cleanup.policy"))

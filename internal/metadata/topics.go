@@ -77,7 +77,7 @@ func (b *Builder) removeTopic(r *RemoveTopicRecord) error {
 	for _, list := range t.erased {
 		b.next.erasedBytes -= list.Bytes()
 	}
-	if !b.next.underKRaft && b.next.Feature(FeatureKbrokerVersion) >= LevelDeletedTopics {
+	if !b.next.underKRaft && b.next.Feature(FeatureKbrokerVersion) >= firstLevelWithDeletedTopics {
 		b.rememberDeletion(&DeletedTopicRecord{Name: t.Name, ID: t.ID, LastIncarnation: b.next.lastIncarnation})
 	}
 	b.dropRemovals(t.ID)

@@ -111,7 +111,7 @@ type Partition struct {
 	LastKnownELR []int32
 	// FormerISR are replicas that left the ISR before those. It is nil if there are none.
 	FormerISR *FormerISR
-	// Integrity is nil while it would be empty. It needs LevelLogIntegrity.
+	// Integrity is nil while it would be empty.
 	Integrity *Integrity
 	// Directories[i] is the log directory of Replicas[i]; zero when the broker has not reported it yet.
 	Directories []model.UUID

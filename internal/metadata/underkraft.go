@@ -11,18 +11,13 @@ func (img *Image) UnderKRaft() bool { return img.underKRaft }
 func (b *Builder) SetUnderKRaft() { b.next.underKRaft, b.next.kafkaOrigin = true, true }
 
 // IsKafkaBroker reports whether a broker may run Apache Kafka. Under KRaft that is every broker that is not registered with
-// FeatureKbrokerVersion. The first release registers without it too, but it never runs under KRaft.
+// FeatureKbrokerVersion.
 func (img *Image) IsKafkaBroker(id int32) bool {
 	return img.underKRaft && !img.RunsKbroker(id)
 }
 
-// RunsKbroker reports whether a broker is registered with FeatureKbrokerVersion, as every kbroker after the first release is.
+// RunsKbroker reports whether a broker is registered with FeatureKbrokerVersion, which Apache Kafka does not know.
 func (img *Image) RunsKbroker(id int32) bool {
 	b := img.Broker(id)
 	return b != nil && slices.ContainsFunc(b.Features, func(f FeatureRange) bool { return f.Name == FeatureKbrokerVersion })
-}
-
-// MayHaveFirstRelease reports whether a node of kbroker's first release may be part of the cluster.
-func (img *Image) MayHaveFirstRelease() bool {
-	return !img.underKRaft && img.Feature(FeatureKbrokerVersion) == 0
 }

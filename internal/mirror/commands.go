@@ -150,8 +150,7 @@ func (s *Service) acknowledge(ctx context.Context, who operation.Caller, a mirro
 	}
 	state, l := own.State(), plan.Local{Image: s.o.Image(), Mirror: m, Shows: named(a)}
 	isLate := func(name string) bool { return state.Skipped[name].Reason == plan.Late }
-	_, err = mirrorapi.FindTopics(l.Image, m, slices.DeleteFunc(slices.Clone(a.Topics), isLate))
-	if err = cmp.Or(err, mirrorapi.RequireControl(l.Image, "acknowledgements of late writes")); err != nil {
+	if _, err = mirrorapi.FindTopics(l.Image, m, slices.DeleteFunc(slices.Clone(a.Topics), isLate)); err != nil {
 		return nil, err
 	}
 	if state.Newest == nil {

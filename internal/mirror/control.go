@@ -3,7 +3,6 @@ package mirror
 import (
 	"context"
 	"errors"
-	"math"
 	"time"
 
 	"go.uber.org/zap"
@@ -63,9 +62,6 @@ func (c *control) SetBeginOffset(ctx context.Context, offset int64) error {
 }
 
 func (c *control) Needed() (from int64, asOf time.Time) {
-	if c.cluster.Image().Feature(metadata.FeatureKbrokerVersion) < metadata.LevelMirrorStarts {
-		return math.MaxInt64, time.Now()
-	}
 	return c.running.needed.of(c.name)
 }
 

@@ -82,13 +82,13 @@ func (s *Service) create(ctx context.Context, who operation.Caller, a mirrorapi.
 }
 
 func (c *creation) checkArguments() error {
-	if err := c.local.Image.RequireLevel(metadata.LevelMirrors, "mirrors"); err != nil {
+	if err := c.local.Image.Policy().RequireOwnControllers("mirrors"); err != nil {
 		return mirrorapi.Refuse("%v", err)
 	}
 	if err := model.CheckTopicName(c.Mirror); err != nil {
 		return mirrorapi.Refuse("a mirror is named like a topic: %v", err)
 	}
-	settings, err := c.Properties.ParseFor(c.local.Image)
+	settings, err := c.Properties.Parse()
 	switch existing := c.local.Image.Mirror(c.Mirror); {
 	case err != nil:
 		return mirrorapi.Refuse("%v", err)

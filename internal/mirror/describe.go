@@ -161,7 +161,7 @@ func (s *Service) unwritable(ctx context.Context, who operation.Caller, a mirror
 
 func (s *Service) promotions(ctx context.Context, who operation.Caller, clusterID string) (map[string]mirrorapi.Promotion, error) {
 	img, found := s.o.Image(), map[string]mirrorapi.Promotion{}
-	if err := img.RequireLevel(metadata.LevelMirrors, "mirrors"); err != nil {
+	if err := img.Policy().RequireOwnControllers("mirrors"); err != nil {
 		return nil, mirrorapi.Refuse("%v", err)
 	}
 	logs := s.cluster.Logs(ctx, img, mirrorapi.LogsArguments{})

@@ -70,7 +70,7 @@ func (u uncopied) processed(img *metadata.Image, t *metadata.Topic, partition in
 		return false
 	case !t.Mirrored(): // A promotion has copied the last group offsets, and a failover has not.
 		return t.PartitionMirror(partition).SwitchOffset != model.NoOffset
-	case !t.Following() || needed == nil || img.Feature(metadata.FeatureKbrokerVersion) < metadata.LevelMirrorStarts:
+	case !t.Following() || needed == nil:
 		return false
 	}
 	from, asOf := needed.of(model.TopicPartition{Topic: t.Name, Partition: partition})

@@ -53,9 +53,6 @@ func (s *Service) prune(ctx context.Context, who operation.Caller, a mirrorapi.P
 
 // deleteCopies returns the names of the deleted topics in the order of their ids.
 func (s *Service) deleteCopies(ctx context.Context, who operation.Caller, l plan.Local, ids []model.UUID) (deleted []string, _ error) {
-	if err := mirrorapi.RequireControl(l.Image, "deletions by 'kbroker mirror prune'"); err != nil {
-		return nil, err
-	}
 	for chunk := range slices.Chunk(ids, syncer.TopicsPerChange) {
 		changed, err := s.commit(ctx, l.Mirror, mirrorapi.Change{Prune: chunk})
 		if s.audit(who, "PruneMirror", l.Mirror.Name, auditlog.Details{"topics": changed.Topics}, err); err != nil {

@@ -62,7 +62,7 @@ func (s *Service) resume(ctx context.Context, who operation.Caller, a mirrorapi.
 // undoPromotions changes nothing unless the other topics of the command can be resumed too.
 func (s *Service) undoPromotions(ctx context.Context, u *undoing, others []string) error {
 	_, r, err := s.connected(u.mirror.Name)
-	if err = cmp.Or(mirrorapi.RequireControl(s.o.Image(), "resumptions of promoted topics"), err); err == nil && len(others) > 0 {
+	if err == nil && len(others) > 0 {
 		_, err = s.cluster.Change(ctx, u.mirror, mirrorapi.Change{Resume: &mirrorapi.TopicNames{Names: others}, ValidateOnly: true})
 	}
 	if err != nil {

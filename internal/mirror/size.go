@@ -39,7 +39,7 @@ func (s *Service) measureAddition(ctx context.Context, m *metadata.Mirror, next 
 	defer cancel()
 	img, altered := s.o.Image(), *m
 	var err error
-	if altered.Settings, err = next.ParseFor(img); err != nil {
+	if altered.Settings, err = next.Parse(); err != nil {
 		return nil, nil, err
 	}
 	source, _, err := s.connect(ctx, m.Name, next)

@@ -46,7 +46,7 @@ func (n *Node) prepareLogs() error {
 // log, and at a separate metadata.log.dir, which a broker does not format. A bad disk must not keep the broker from serving the others.
 func (n *Node) guardJournal() {
 	d := n.disks.MetadataDir()
-	if n.o.Config.Node.Controller || d == nil || d.Err() != nil || n.image().Feature(metadata.FeatureKbrokerVersion) < metadata.LevelJournal {
+	if n.o.Config.Node.Controller || d == nil || d.Err() != nil {
 		return
 	}
 	if err := n.takeover.KeepKafkaOut(); err != nil {

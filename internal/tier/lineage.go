@@ -9,13 +9,11 @@ import (
 
 // This file provides what a rebuild of the manifest and a restore need to know, and the batches in the tier do not show.
 
-func (m *Manager) writesLineage() bool { return m.o.WritesLineage != nil && m.o.WritesLineage() }
-
-// Lineage returns what the footer of a new object that begins at base says of the tier. It is nil until the cluster has the
-// feature level for it. Call it after NewID.
+// Lineage returns what the footer of a new object that begins at base says of the tier. It is nil while there is no
+// manifest. Call it after NewID.
 func (p *Partition) Lineage(base int64) *object.Lineage {
 	m := p.Current()
-	if m == nil || !p.m.writesLineage() {
+	if m == nil {
 		return nil
 	}
 	l := object.LineageOf(m, base)
@@ -28,7 +26,7 @@ func (p *Partition) Lineage(base int64) *object.Lineage {
 // take expired objects for lost ones.
 func (p *Partition) recordStart(t *term) error {
 	m := p.Current()
-	if m == nil || m.Claim.LeaderEpoch != t.Epoch || m.LogStart <= t.recordedStart.Load() || !p.m.writesLineage() {
+	if m == nil || m.Claim.LeaderEpoch != t.Epoch || m.LogStart <= t.recordedStart.Load() {
 		return nil
 	}
 	if err := bucket.PutStart(t.ctx, p.m.o.Store, p.id, m.LogStart); err != nil {

@@ -57,10 +57,9 @@ type Options struct {
 	ClockTrusted func(now time.Time) bool
 	// RetentionTime returns the time by which retention deletes records. While it is zero, nothing is old.
 	RetentionTime func() time.Time
-	// WritesLineage reports whether the cluster has metadata.LevelTierLineage. It may be nil.
-	WritesLineage func() bool
-	// Cluster returns what the newest metadata say about the store, and Reelect asks the controller. Both may be nil.
+	// Cluster returns what the newest metadata say about the store. It may be nil.
 	Cluster func() metadata.TierStore
+	// Reelect asks the controller for a later leader epoch.
 	Reelect func(context.Context, model.TopicPartition, Reelection) error
 	// Image returns the newest metadata, and Propose sends the controller a record.
 	Image   func() *metadata.Image
@@ -68,8 +67,6 @@ type Options struct {
 	Stamps  Stamps
 	// GaveUp takes the offsets from from up to to that Partition.GiveUp has lost. It may be nil.
 	GaveUp func(tp model.TopicPartition, from, to int64)
-	// MayReelect reports whether the cluster has the feature level for Reelect. It may be nil.
-	MayReelect func() bool
 	// Scheduler is nil in production.
 	Scheduler loop.Scheduler
 	// Paging and BlockBytes are zero in production.

@@ -98,7 +98,8 @@ func newRig(t *testing.T, disk *memfs.FS, store *memstore.Store, configs string)
 	m := New(Options{
 		NodeID: 1, Store: ownedStore{r.store}, Config: func() *config.Tier { return &r.cfg }, Logger: zap.NewNop(),
 		Image: metadata.Empty, Stamps: noStamps{},
-		Paging: manifest.Paging{Inline: 3, PerPage: 2}, BlockBytes: 100,
+		Reelect: func(context.Context, model.TopicPartition, Reelection) error { return nil },
+		Paging:  manifest.Paging{Inline: 3, PerPage: 2}, BlockBytes: 100,
 		ClockTrusted: func(time.Time) bool { return !r.wrongClock.Load() },
 		RetentionTime: func() time.Time {
 			if r.wrongClock.Load() {

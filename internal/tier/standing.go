@@ -17,9 +17,6 @@ import (
 // decides what a leader does when the tier is not as it has left it.
 
 var (
-	// ErrLevel is the error of Options.Reelect while the cluster may not send that request.
-	ErrLevel = errors.New("that needs kbroker.version 4, which kbroker feature upgrade sets")
-
 	errBorrowed = errors.New("the tier is only read until kbroker tier take-over")
 	// errClaimedByCopy is left by a recovery of release 0.3.0, whose cluster kept the owner id.
 	errClaimedByCopy = errors.New("a recovered or restored copy of this cluster has claimed the tier")
@@ -104,9 +101,6 @@ func (p *Partition) gatherFacts(t *term, m *manifest.Manifest) *continuity.Facts
 
 // reelect ends the term, unless the controller knows a later one.
 func (p *Partition) reelect(t *term, m *manifest.Manifest, e Reelection) error {
-	if p.m.o.Reelect == nil {
-		return nil
-	}
 	e.Epoch, e.Wanted = t.Epoch, max(t.Epoch+1, continuity.LatestEpoch(m))+1 // a leader does not recover in the epoch that follows its own
 	p.reelection.Store(&e)
 	if err := p.m.o.Reelect(p.m.ctx, p.name, e); err != nil {

@@ -178,11 +178,6 @@ var (
 		remedy:  "Fix the cause; kbroker tier describe shows each partition. If the bucket is lost for good, run kbroker tier leave TOPIC --discard",
 		warning: true,
 	}
-	troubleLevel = &trouble{
-		code:   "tier-needs-upgrade",
-		effect: "cannot continue a tier that is ahead of the cluster, so a shorter log takes no writes, and may not be readable",
-		remedy: "Upgrade all nodes, and run kbroker feature upgrade",
-	}
 	troubleOutdated = &trouble{
 		code:   "tier-manifest-outdated",
 		effect: "reads an outdated manifest, so this cluster may lack records that the bucket has",
@@ -197,7 +192,7 @@ var (
 	troubles = []*trouble{
 		troubleRecovery, troubleRecoveryManifest, troubleTaken, troubleManifest, troubleMismatch, troubleDamage, troubleFailing,
 		troubleClaimed, troubleConflict, troubleOvertaken, troubleDeleted, troubleBehind, troubleObjectsAhead,
-		troubleLevel, troubleOutdated, troubleDownload, troubleNoEpoch,
+		troubleOutdated, troubleDownload, troubleNoEpoch,
 	}
 )
 
@@ -267,8 +262,6 @@ func (p *Partition) troubles(now time.Time, report func(*trouble, error)) {
 		report(troubleDeleted, f.err)
 	case errors.Is(f.err, continuity.ErrObjectsAhead):
 		report(troubleObjectsAhead, f.err)
-	case errors.Is(f.err, ErrLevel) && lasts >= reportRecoveryAfter: // A deposed leader has heard of its successor by then.
-		report(troubleLevel, f.err)
 	case t != nil && p.standing() == continuity.Behind:
 		report(troubleBehind, f.err)
 	case badManifest && recovering:

@@ -129,9 +129,6 @@ func (x *takeover) inspect(ctx context.Context) (s tierapi.Standing, err error) 
 		return s, conflict
 	}
 	s.Needed, s.Conflict = true, conflict.Error()
-	if may := x.p.m.o.MayReelect; may != nil && !may() {
-		s.TierCannotStay = ErrLevel.Error()
-	}
 	s.LogCannotStay, err = x.findConflicting(ctx)
 	return s, err
 }

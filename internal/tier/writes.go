@@ -1,10 +1,7 @@
 package tier
 
 import (
-	"errors"
 	"time"
-
-	"go.uber.org/zap"
 
 	"github.com/kbroker/kbroker/internal/tier/continuity"
 )
@@ -60,7 +57,7 @@ func (p *Partition) firstPhase(l Leadership) phase {
 	if p.m.o.Store == nil || p.isNew(l.Epoch) || hasSkipped {
 		return serving
 	}
-	// Below metadata.LevelTierRuns each replica has to guess. A log that has grown has usually followed a leader that has compared.
+	// While the cluster tracks no runs, each replica has to guess. A log that has grown has usually followed a leader that has compared.
 	hasGrown := !p.m.o.Image().TierRuns().Tracked() && p.replica.Log().LogEndOffset() > p.endAtOpen
 	if !l.Recovering && (s.compared() || hasGrown || p.restoreRuledOut()) {
 		return serving
@@ -94,17 +91,8 @@ func (p *Partition) skipEpochs() {
 	}
 	e := Reelection{Epoch: t.Epoch, Wanted: continuity.EpochAfterSkip(t.Epoch, t.began.UnixMilli())}
 	p.update(func(s *state) { s.skippedTo = e.Wanted })
-	asked, err := time.Now(), ErrLevel
-	if p.m.o.Reelect != nil {
-		err = p.m.o.Reelect(t.ctx, p.name, e)
-	}
-	switch {
-	case err == nil || t.ctx.Err() != nil:
-	case errors.Is(err, ErrLevel):
-		t.stopWaiting()
-		p.m.rareLog.Warn("the leader takes writes without the bucket, in an epoch that may be in use if its disk comes from a backup",
-			zap.Stringer("partition", p.name), zap.Error(err))
-	default:
+	asked := time.Now()
+	if err := p.m.o.Reelect(t.ctx, p.name, e); err != nil && t.ctx.Err() == nil {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		t.skipFailure.note(err, asked, time.Second)

@@ -6,7 +6,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/flex"
 )
 
-// AcknowledgeMissesRequest ends the reports of missed tombstones that one broker lists for a topic. It needs kbroker.version 4.
+// AcknowledgeMissesRequest ends the reports of missed tombstones that one broker lists for a topic.
 type AcknowledgeMissesRequest struct {
 	version
 	Topic string

@@ -1,8 +1,6 @@
 package private
 
 import (
-	"strings"
-
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -24,22 +22,4 @@ func AskedProducer(r *kmsg.DescribeProducersRequest) (id int64, found bool) {
 		}
 	})
 	return id, found
-}
-
-// pendingTopicsTag, of a partition of the offsets topic in the response to such a request, holds topic names with spaces between them.
-const pendingTopicsTag = 0x6b63
-
-// SetPendingTopics adds the topics of which the producer's open transaction has committed offsets.
-func SetPendingTopics(p *kmsg.DescribeProducersResponseTopicPartition, topics []string) {
-	p.UnknownTags.Set(pendingTopicsTag, []byte(strings.Join(topics, " ")))
-}
-
-// PendingTopics returns what SetPendingTopics has added.
-func PendingTopics(p *kmsg.DescribeProducersResponseTopicPartition) (topics []string, found bool) {
-	p.UnknownTags.Each(func(tag uint32, value []byte) {
-		if tag == pendingTopicsTag {
-			topics, found = strings.Fields(string(value)), true
-		}
-	})
-	return topics, found
 }

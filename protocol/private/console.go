@@ -6,7 +6,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/flex"
 )
 
-// ConsoleRequest carries a browser's request to the broker whose web console holds its session. It needs kbroker.version 6.
+// ConsoleRequest carries a browser's request to the broker whose web console holds its session.
 type ConsoleRequest struct {
 	version
 	// Session is the secret of the browser's cookie.

@@ -6,7 +6,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/flex"
 )
 
-// DemoteBrokerRequest makes a broker lead only where no other one can. It needs kbroker.version 7.
+// DemoteBrokerRequest makes a broker lead only where no other one can.
 type DemoteBrokerRequest struct {
 	version
 	BrokerID int32

@@ -14,7 +14,7 @@ const (
 	NodeTopics  = "topics.txt"
 )
 
-// DescribeNodeRequest asks for one file of `kbroker support-bundle`. Only nodes that support kbroker.version 7 know the request.
+// DescribeNodeRequest asks for one file of `kbroker support-bundle`.
 type DescribeNodeRequest struct {
 	version
 	// NodeID is the node to describe. Another node passes the request on, unless it is Forwarded already.

@@ -6,7 +6,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/flex"
 )
 
-// DescribeProblemsRequest asks a node what is wrong with it. Only nodes that support kbroker.version 2 know the request.
+// DescribeProblemsRequest asks a node what is wrong with it.
 type DescribeProblemsRequest struct {
 	version
 	// AskControllers makes a broker add the problems of the controllers, which clients often cannot reach.

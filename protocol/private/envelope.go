@@ -16,7 +16,7 @@ import (
 const (
 	// brokerTag, of the request, holds the id of the broker that the client is connected to.
 	brokerTag = 0x6b62
-	// groupsTag, of the request, holds the client's groups. No client has any before kbroker.version 7.
+	// groupsTag, of the request, holds the client's groups.
 	groupsTag = 0x6b63
 	// offsetTag, of the response, holds a metadata offset at which the effect of the request is visible.
 	offsetTag = 0x6b62

@@ -21,7 +21,7 @@ func (*ErasedRecordsRequest) ResponseKind() kmsg.Response { return &ErasedRecord
 // RequestKind implements kmsg.Response.
 func (*ErasedRecordsResponse) RequestKind() kmsg.Request { return &ErasedRecordsRequest{} }
 
-// AlterErasedRequest carries a change of a list of erased records from a broker to the active controller, from kbroker.version 6 on.
+// AlterErasedRequest carries a change of a list of erased records from a broker to the active controller.
 type AlterErasedRequest struct{ OperationRequest }
 
 // AlterErasedResponse tells whether the change is committed.

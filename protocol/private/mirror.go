@@ -20,7 +20,7 @@ func (*MirrorRequest) ResponseKind() kmsg.Response { return &MirrorResponse{} }
 // RequestKind implements kmsg.Response.
 func (*MirrorResponse) RequestKind() kmsg.Request { return &MirrorRequest{} }
 
-// AlterMirrorRequest carries a change of a mirror from a broker to the active controller, from kbroker.version 5 on.
+// AlterMirrorRequest carries a change of a mirror from a broker to the active controller.
 type AlterMirrorRequest struct{ OperationRequest }
 
 // AlterMirrorResponse has a Result unless it has an error.

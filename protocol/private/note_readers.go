@@ -7,7 +7,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/reading"
 )
 
-// NoteReadersRequest asks the controller to merge notes about readers into the metadata. Brokers send it from kbroker.version 4 on.
+// NoteReadersRequest asks the controller to merge notes about readers into the metadata.
 type NoteReadersRequest struct {
 	version
 	Notes []reading.Note

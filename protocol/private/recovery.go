@@ -50,7 +50,7 @@ type RecoveryLog struct {
 	CompactedBelow int64
 }
 
-// RecoveryRequest asks a controller how far it has come in a recovery. Only nodes that support kbroker.version 2 know it.
+// RecoveryRequest asks a controller how far it has come in a recovery.
 type RecoveryRequest struct {
 	version
 	// From has no ClusterID if the sender takes part in no recovery.

@@ -32,8 +32,7 @@ type RangeRequest struct {
 	MaxBytes  int32
 	// Incarnation is that of the replica that is asked.
 	Incarnation int64
-	// TierMayLack asks for offsets below a fetch floor too. CleanUpTo and FetchFloor are then those of the damaged log. It needs
-	// kbroker.version 4.
+	// TierMayLack asks for offsets below a fetch floor too. CleanUpTo and FetchFloor are then those of the damaged log.
 	TierMayLack           bool
 	CleanUpTo, FetchFloor int64
 	// CompactedUpTo is how far the replica must have compacted to send its records, or 0. One that is behind begins to compact that far.

@@ -17,13 +17,13 @@ const (
 	SchemaGroupMembers
 )
 
-// SchemaRegistryRequest is sent from one broker's schema registry to another broker. It needs kbroker.version 3.
+// SchemaRegistryRequest is sent from one broker's schema registry to another broker.
 type SchemaRegistryRequest struct {
 	version
 	Kind int8
 	// PrincipalType, PrincipalName and Host name the client that asks for a change.
 	PrincipalType, PrincipalName, Host string
-	// PrincipalGroups are the groups in that client's OAuth token. They need kbroker.version 7.
+	// PrincipalGroups are the groups in that client's OAuth token.
 	PrincipalGroups []string
 	// Change is JSON.
 	Change []byte
@@ -96,7 +96,7 @@ func (m *SchemaRegistryResponse) ReadFrom(src []byte) error {
 }
 
 // SchemaIDsRequest raises the highest schema id of a context in the metadata. With zero values it changes nothing and
-// only asks whether _schemas exists. It needs kbroker.version 3.
+// only asks whether _schemas exists.
 type SchemaIDsRequest struct {
 	version
 	Context string

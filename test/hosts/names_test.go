@@ -55,6 +55,7 @@ func TestOldNodesKeepTheirShortNames(t *testing.T) {
 	broker := machines[1]
 	requireName(t, combined, "kafka1")
 	restart(broker)
+	broker.Run("sudo systemctl stop kbroker") // The first upgraded node would wait for it.
 	for _, m := range machines {
 		m.Run(install)
 		restart(m)

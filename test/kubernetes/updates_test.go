@@ -83,10 +83,10 @@ func TestRenderedChartWithDedicatedControllers(t *testing.T) {
 	finishLoad()
 }
 
-// The release is secured with the kind of Secret that its chart asked for.
+// The release is secured with a Secret that has the key and the certificate in one file.
 func TestUpgradeFromTheRelease(t *testing.T) {
 	if *kubeContext != "" && *releasedImage == "" {
-		t.Skip("name the image of 0.4.0 in RELEASED_IMAGE")
+		t.Skip("name the image of the last release in RELEASED_IMAGE")
 	}
 	n, old := newNamespace(t), cmp.Or(*releasedImage, "kbroker:released")
 	if *kubeContext == "" {
@@ -99,12 +99,11 @@ func TestUpgradeFromTheRelease(t *testing.T) {
 	n.createCertificate()
 	n.run(`cat tls.key tls.crt >tls-combined.pem; kubectl create secret generic combined --from-file ca.crt --from-file tls-combined.pem
 		helm install kbroker ./released --set 'security.tlsSecret=combined,security.superUsers={User:load}' --wait --timeout 10m`)
-	const releasedFlags = ` --bootstrap kbroker-0.kbroker-pods.$NAMESPACE.svc.cluster.local:9094 --command-config /etc/kbroker/admin.properties`
-	n.run(awaitHealth + releasedFlags + `; echo secret | kubectl exec -i kbroker-0 -- kbroker user set load` + releasedFlags)
+	n.run(awaitHealth + `; echo secret | kubectl exec -i kbroker-0 -- kbroker user set load`)
 	n.logIn("load", "secret")
 	finishLoad := n.startLoad(3)
 	n.run(upgrade + `--set image.repository="$REPOSITORY" --wait --timeout 10m`)
-	n.run(awaitHealth + releasedFlags + "; " + inPod + "feature upgrade")
+	n.run(awaitHealth + "; " + inPod + "feature upgrade")
 	n.await("kubectl logs deployment/kbroker-guard --tail 1 | grep 'any one node may stop'")
 	finishLoad()
 }

@@ -46,7 +46,6 @@ func TestAdviceToCopySensitiveSchemas(t *testing.T) {
 	c.StopNodes(n)
 	c.convert("import")
 	restart(address(own))
-	c.run("feature upgrade")
 	c.says("another schema", copySchemas(old, own)) // The direct way is closed.
 	restart("")
 

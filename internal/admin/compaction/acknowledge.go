@@ -11,7 +11,6 @@ import (
 
 	"github.com/kbroker/kbroker/internal/admin"
 	"github.com/kbroker/kbroker/internal/base/peer"
-	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
@@ -42,13 +41,8 @@ func AcknowledgeMisses(ctx context.Context, c *admin.Client, topic string, group
 }
 
 func acknowledgeAt(ctx context.Context, c *admin.Client, pool *peer.Pool, b kadm.BrokerDetail, req *private.AcknowledgeMissesRequest) (int32, error) {
-	level, err := featureLevelAt(ctx, c, b)
-	if err != nil {
+	if err := checkTracked(ctx, c, b); err != nil {
 		return 0, err
-	}
-	if level < metadata.LevelReaderNotes {
-		return 0, fmt.Errorf("acknowledging a miss needs %s %d, and the cluster has %d; run kbroker feature upgrade",
-			metadata.FeatureKbrokerVersion, metadata.LevelReaderNotes, level)
 	}
 	resp, err := pool.Do(ctx, admin.BrokerAddress(b), req)
 	if err != nil {

@@ -24,7 +24,7 @@ import (
 const erasureTimeout = 20 * time.Second
 
 // ErrNoErasure means that the cluster cannot tell erasure times at all.
-var ErrNoErasure = errors.New("erasure times need kbroker.version 4: run kbroker on every node, then kbroker feature upgrade")
+var ErrNoErasure = errors.New("erasure times need kbroker 0.8.0 or later on every broker and controller")
 
 // Erasure says how far the deleted values of a compacted topic have left all copies.
 type Erasure struct {

@@ -149,7 +149,7 @@ type readersQuery struct {
 	stateTopics []string
 }
 
-var errUntracked = errors.New("it does not track the removal of tombstones")
+var errUntracked = errors.New("it tracks the removal of tombstones only under kbroker's controllers")
 
 func askCoordinators(ctx context.Context, c *admin.Client, q readersQuery) *UnreadTombstones {
 	ctx, cancel := admin.HalfOfDeadline(ctx)
@@ -189,12 +189,8 @@ func locateCoordinators(ctx context.Context, c *admin.Client, q readersQuery) (k
 func askCoordinator(
 	ctx context.Context, c *admin.Client, pool *peer.Pool, b kadm.BrokerDetail, req private.DescribeReadersRequest,
 ) (*private.DescribeReadersResponse, error) {
-	level, err := featureLevelAt(ctx, c, b)
-	if err != nil {
+	if err := checkTracked(ctx, c, b); err != nil {
 		return nil, err
-	}
-	if level < metadata.LevelGroupHolds {
-		return nil, fmt.Errorf("broker %d: %w", b.NodeID, errUntracked)
 	}
 	resp, err := pool.Do(ctx, admin.BrokerAddress(b), &req)
 	if err != nil {
@@ -207,17 +203,20 @@ func askCoordinator(
 	return answer, cmp.Or(admin.RefusedCode(fmt.Sprint("broker ", b.NodeID), answer.ErrorCode, nil), err)
 }
 
-// featureLevelAt returns kbroker.version. Apache Kafka and older releases would answer a private request of a higher level by
+// checkTracked returns errUntracked for a cluster with Apache Kafka's controllers. One of its brokers might answer a private request by
 // closing the connection and logging an error.
-func featureLevelAt(ctx context.Context, c *admin.Client, b kadm.BrokerDetail) (int16, error) {
+func checkTracked(ctx context.Context, c *admin.Client, b kadm.BrokerDetail) error {
 	versions, err := c.APIVersions(ctx, c.Kgo.Broker(int(b.NodeID)))
 	if err == nil {
 		err = kerr.ErrorForCode(versions.ErrorCode)
 	}
 	if err != nil {
-		return 0, admin.NoAnswer(b, err)
+		return admin.NoAnswer(b, err)
 	}
-	return admin.SoftwareOf(versions).Finalized[metadata.FeatureKbrokerVersion], nil
+	if admin.SoftwareOf(versions).Finalized[metadata.FeatureKbrokerVersion] < metadata.OldestServedLevel {
+		return fmt.Errorf("broker %d: %w", b.NodeID, errUntracked)
+	}
+	return nil
 }
 
 // leaderlessCoordinators returns an error if a partition of the coordinators' topics has no leader, so that no broker answers

@@ -9,7 +9,7 @@ import (
 )
 
 // ErrNoRecordErasure means that the cluster cannot tell whether erased records are gone.
-var ErrNoRecordErasure = errors.New("receipts for records need kbroker.version 6: upgrade every node, then run kbroker feature upgrade")
+var ErrNoRecordErasure = errors.New("receipts for records need kbroker 0.8.0 or later on every broker and controller")
 
 // ConfirmRecordErasure reports whether all records on a topic's list, and all below the searched ranges, have left every copy. It does
 // not wait, so repeat it with AwaitCopies. The caller needs DESCRIBE on the cluster, and ALTER on the topic. For an

@@ -53,14 +53,14 @@ var config = []entry{
 	},
 	{
 		Code:    "group-acls-ignored",
-		Meaning: "The cluster has ACLs for `Group:NAME`, but a broker reads no groups from OAuth tokens, or has admitted clients without them during an upgrade.",
-		Remedy:  "Set `sasl.oauthbearer.groups.claim.name` on every broker and finish the upgrade, or delete those ACLs. Clients get their groups with their next token.",
+		Meaning: "The cluster has ACLs for `Group:NAME`, but a broker reads no groups from OAuth tokens, or has admitted clients without them during a takeover.",
+		Remedy:  "Set `sasl.oauthbearer.groups.claim.name` on every broker and finish the takeover, or delete those ACLs. Clients get their groups with their next token.",
 		Page:    "reference/security.md#groups-of-users",
 	},
 	{
 		Code:    "group-logins-refused",
 		Meaning: "A broker refuses OAuth tokens with a group that a DENY names, because other nodes might ignore that DENY.",
-		Remedy:  "Finish the upgrade or the takeover, or remove `sasl.oauthbearer.groups.claim.name` until then.",
+		Remedy:  "Finish the takeover, or remove `sasl.oauthbearer.groups.claim.name` until then.",
 		Page:    "reference/security.md#groups-of-users",
 	},
 	{
@@ -72,7 +72,7 @@ var config = []entry{
 	{
 		Code: "groups-claim-not-a-list",
 		Meaning: "Within the last day, a token had its groups in one string, such as `[eng, contractors]`. That counts as one name. " +
-			"Or its groups could not be read, which is accepted only until the upgrade is finished.",
+			"Or its groups could not be read, which is accepted only during a takeover.",
 		Remedy: "Let the provider send a complete JSON array of names, or choose a claim that is one.",
 		Page:   "reference/security.md#groups-of-users",
 	},

@@ -150,12 +150,6 @@ var tier = []entry{
 		Remedy:  "If the disks come from a backup, run `kbroker tier take-over`, which rebuilds the manifest.",
 	},
 	{
-		Code:    "tier-needs-upgrade",
-		Meaning: "A tier is ahead of the cluster, and the feature level is too low to continue it.",
-		Remedy:  "Upgrade all nodes, and run `kbroker feature upgrade`.",
-		Page:    "operate/upgrading.md#feature-levels",
-	},
-	{
 		Code:    "tier-copy-overtaken",
 		Meaning: "This restored cluster may lack keys that the old cluster has written again.",
 		Remedy:  "Restore the cluster again if you need a complete state.",

@@ -104,7 +104,7 @@ func controllersRequest(brokers []admin.Broker, quorum *admin.Quorum) *private.D
 func askProblems(ctx context.Context, pool *peer.Pool, b admin.Broker, req *private.DescribeProblemsRequest) (nodeAnswers, error) {
 	ctx, cancel := admin.HalfOfDeadline(ctx)
 	defer cancel()
-	resp, err := pool.DoIfSupported(ctx, b.Address, metadata.FeatureKbrokerVersion, metadata.LevelRecovery, req)
+	resp, err := pool.DoIfSupported(ctx, b.Address, metadata.FeatureKbrokerVersion, metadata.OldestServedLevel, req)
 	if err != nil {
 		return nodeAnswers{}, err
 	}

@@ -13,9 +13,6 @@ import (
 // A search reads only the leaders. In a topic that was once compacted, another copy may have records that the leader has lost, so
 // the search counts only if the brokers find the copies equal. They read nothing in a topic that was never compacted.
 
-// limitUncompared is added to a receipt if a leader could not be asked.
-const limitUncompared = "records that only a follower has after an earlier compaction, which brokers before 0.7.0 do not look for"
-
 // searchedParts returns the question about the offsets that a search for records has covered.
 func searchedParts(topic string, partitions []*PartitionErasure) erasedapi.Comparison {
 	q := erasedapi.Comparison{Topic: erasedapi.Topic{Name: topic}, From: map[int32]int64{}}
@@ -26,13 +23,10 @@ func searchedParts(topic string, partitions []*PartitionErasure) erasedapi.Compa
 }
 
 // compareSearched follows the search for an erasure. Copies that are not shown to be equal give a *RefusedError.
-func (r *RecordRequest) compareSearched(ctx context.Context, rc *Receipt, q erasedapi.Comparison) error {
-	all, err := r.Eraser.CompareCopies(ctx, q)
+func (r *RecordRequest) compareSearched(ctx context.Context, q erasedapi.Comparison) error {
+	err := r.Eraser.CompareCopies(ctx, q)
 	if errors.As(err, new(*admin.UnequalCopies)) {
 		return &RefusedError{err}
-	}
-	if err == nil && !all {
-		rc.addLimits(limitUncompared)
 	}
 	return err
 }
@@ -44,7 +38,7 @@ func (r *RecordRequest) confirmIfEqual(ctx context.Context, e *TopicErasure, rec
 	q.EveryReplica = true
 	limited, cancel := admin.HalfOfDeadline(ctx)
 	defer cancel()
-	_, uncompared := r.Eraser.CompareCopies(limited, q)
+	uncompared := r.Eraser.CompareCopies(limited, q)
 	if uncompared == nil {
 		return r.confirm(ctx, e, copies.RecordQuery{Receipt: receipt})
 	}
@@ -76,6 +70,5 @@ func (r *Request) compareTopic(ctx context.Context, topic string) error {
 	}
 	eraser := admin.NewEraser(r.Client.Kgo)
 	defer eraser.Close()
-	_, err = eraser.CompareCopies(ctx, q)
-	return err
+	return eraser.CompareCopies(ctx, q)
 }

@@ -212,7 +212,7 @@ func (r *RecordRequest) planTopic(ctx context.Context, p *RecordPlan, f *RecordT
 	switch e.Partitions = partitions; {
 	case refusal == nil:
 		e.TopicID = id.String()
-		return r.compareSearched(ctx, p.Receipt, searchedParts(e.Topic, partitions))
+		return r.compareSearched(ctx, searchedParts(e.Topic, partitions))
 	case e.ErasedBefore > 0: // The search has not seen those records, and some copy may still have them.
 		return fmt.Errorf("its earlier erasures are not confirmed: %w", refusal)
 	default:

@@ -103,8 +103,7 @@ func (r *RecordRequest) searchAgain(ctx context.Context, e *TopicErasure, v *Top
 	ignoreDoubts(f.Doubts, slices.Concat(r.Request.Ignore, e.Ignored))
 	v.addDoubts(e, f.Doubts, "kbroker record find")
 	if r.Records.offsets() != nil {
-		_, err = r.Eraser.CompareCopies(ctx, searchedParts(e.Topic, e.Partitions))
-		return err
+		return r.Eraser.CompareCopies(ctx, searchedParts(e.Topic, e.Partitions))
 	}
 	return r.Request.compareTopic(ctx, e.Topic)
 }

@@ -38,7 +38,7 @@ type Proposal struct {
 	Obstacles []string `json:"obstacles,omitempty"`
 	// Unsettled is set if a broker is down or other moves are under way.
 	Unsettled bool `json:"-"`
-	// CanQueue is set if moves can take turns, which needs kbroker's controllers and metadata.LevelQueuedMoves.
+	// CanQueue is set if moves can take turns, which needs kbroker's controllers.
 	CanQueue bool `json:"-"`
 	// Leaderless are the moving partitions without a leader. Their moves do not end until they have one.
 	Leaderless []model.TopicPartition `json:"-"`

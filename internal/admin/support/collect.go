@@ -148,9 +148,9 @@ func (n *node) complete(ctx context.Context, pool *peer.Pool, address string) {
 
 func ask(ctx context.Context, pool *peer.Pool, address string, id int32, part string) (answer private.DescribeNodeResponse, _ error) {
 	req := &private.DescribeNodeRequest{NodeID: id, Part: part}
-	resp, err := pool.DoIfSupported(ctx, address, metadata.FeatureKbrokerVersion, metadata.LevelDescribeNode, req)
+	resp, err := pool.DoIfSupported(ctx, address, metadata.FeatureKbrokerVersion, metadata.OldestServedLevel, req)
 	if errors.Is(err, peer.ErrUnsupported) {
-		return answer, errors.New("it does not run kbroker 0.7.0 or later")
+		return answer, errors.New("it does not run kbroker 0.8.0 or later")
 	}
 	if err != nil {
 		return answer, fmt.Errorf("no answer by way of %s: %s", address, netcause.Of(err))

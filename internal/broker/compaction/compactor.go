@@ -120,7 +120,7 @@ func (c *Compactor) Start(ctx context.Context) {
 // ImageApplied must be called for each delta, in order, once Options.Applied shows it.
 func (c *Compactor) ImageApplied(d *metadata.Delta) {
 	c.applyToPermits(d)
-	if d.New.BoundsRemovalWaits() && !d.Old.BoundsRemovalWaits() { // The new feature level may end waits for other replicas.
+	if d.Old.ClusterID() == "" || d.HandedOver() { // Each leader needs a first permit, and waits for other replicas may end.
 		c.checkAll()
 	}
 	if d.Old.ClusterID() == "" {

@@ -9,7 +9,7 @@ import (
 
 func TestNextPassIsShownBeforeTheTombstoneHasAPermit(t *testing.T) {
 	withLog(t, dayLag, func(t *testing.T, l *fakeLog) {
-		l.upgrade()
+		l.handOver()
 		l.deleteKey()
 		require.EqualValues(t, 1, l.tombstonesAfter(day+time.Hour))
 		s := l.replica.c.States(nil)[0]

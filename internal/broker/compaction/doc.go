@@ -35,18 +35,18 @@
 //	compaction.K5  A log that cannot be compacted is retried with backoff and delays no other log.
 //	compaction.K6  A log is never rolled or compacted because it is idle. But neither max.compaction.lag.ms, nor the removal of a marker,
 //	    nor that of a tombstone which a client has asked for depends on a later write, unless it ends the log (lastrecord.go).
-//	compaction.K7  From feature level 3 on, a pass removes a tombstone of a user's topic only below the permit in the metadata, or for a
+//	compaction.K7  Except during a takeover, a pass removes a tombstone of a user's topic only below the permit in the metadata, or for a
 //	    newer record of its key.
 //	compaction.K8  A pass ends when a setting changes that decides what it removes. While the broker's clock is not trusted,
 //	    a pass sets no delete horizon and takes none for passed, and none runs over a tier or under min.compaction.lag.ms (clock.go).
-//	compaction.K9  From feature level 4 on, a broker's own default never makes a follower compact what its leader does not (policy.go).
+//	compaction.K9  Except during a takeover, a broker's own default never makes a follower compact what its leader does not (policy.go).
 //	compaction.K10 A client's request changes when a log is rolled and gets a pass, and how long a tombstone stays for readers. It never
 //	    removes one that a replica, a group or delete.retention.ms keeps (request.go).
 //	compaction.K11 Every log that is due gets a worker, however much more urgent work keeps arriving (schedule.Plan.Rank).
 //	compaction.K12 A copy is compacted only after it has lost its erased records (erasure.go).
 //	compaction.K13 Without a tier, passes keep a tombstone or marker for delete.retention.ms after the last replica has compacted past it,
 //	    unless a newer record of the tombstone's key replaces it (decide.go).
-//	compaction.K14 From feature level 7 on, no overdue removal waits for the dirty ratio of another replica (overdue.go).
+//	compaction.K14 Except during a takeover, no overdue removal waits for the dirty ratio of another replica (overdue.go).
 //
 // Lock order: Replica.mu, and then the leaf locks of this package and of those above. None is held during I/O. A caller may hold any
 // lock of its own around the methods of Replica.

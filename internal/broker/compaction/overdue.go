@@ -27,7 +27,7 @@ import (
 // checkOverdue tells the other replicas what is overdue here, and the controller what a leader wants recorded because of that.
 // Replica.mu must not be held.
 func (r *Replica) checkOverdue(decided *decision, now time.Time) {
-	if decided.premises.tier != nil || !r.c.o.Image().BoundsRemovalWaits() {
+	if decided.premises.tier != nil || !r.c.o.Image().Policy().Integrity {
 		return
 	}
 	d := r.disk()

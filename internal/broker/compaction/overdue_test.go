@@ -62,9 +62,7 @@ func newOverdueLeader(t *testing.T) *overdueLeader {
 	l.p, err = partition.Open(t.Context(), partition.Options{FS: l.fs, Dir: "/", Config: &topic, Files: segment.NewCache(10), CleanShutdown: true})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = l.p.Close() })
-	l.image, _, err = metadata.Empty().Apply([]metadata.Record{
-		&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelRemovalWaits}})
-	require.NoError(t, err)
+	l.image = metadata.Empty()
 	c := New(Options{NodeID: 1, Logger: zap.NewNop(), Loops: &loop.Group{},
 		Image: func() *metadata.Image { return l.image }, Config: func() *config.Config { return &l.cfg },
 		Record: func(model.PartitionID) { l.reports++ }, Dial: l.dial})
@@ -112,13 +110,13 @@ func TestWhenALeaderAsksForARebuild(t *testing.T) { // R16
 		"the leader's log is damaged": {(*overdueLeader).damageLog, effects{tellsPeers: true, checksAgain: true}},
 		"rebuilds are off": {func(l *overdueLeader) { l.cfg.Cleaner.RebuildsWhenCheaper = false },
 			effects{tellsPeers: true, checksAgain: true}},
-		"a user's topic":          {func(l *overdueLeader) { l.topic = "t" }, onlyTells},
-		"the replica may lead":    {func(l *overdueLeader) { l.state.ELR = []int32{3} }, onlyTells},
-		"the leader is alone":     {func(l *overdueLeader) { l.state.ISR = []int32{1} }, onlyTells},
-		"little waits for it":     {func(l *overdueLeader) { l.decision.removal.Copies.TombstonesBelow = 19 }, onlyTells},
-		"nothing is overdue yet":  {func(l *overdueLeader) { l.decision.removal.NowMs = time.Now().UnixMilli() }, effects{checksAgain: true}},
-		"the topic is tiered":     {func(l *overdueLeader) { l.decision.premises.tier = &tiered{} }, effects{}},
-		"older nodes may be left": {func(l *overdueLeader) { l.image = metadata.Empty() }, effects{}},
+		"a user's topic":         {func(l *overdueLeader) { l.topic = "t" }, onlyTells},
+		"the replica may lead":   {func(l *overdueLeader) { l.state.ELR = []int32{3} }, onlyTells},
+		"the leader is alone":    {func(l *overdueLeader) { l.state.ISR = []int32{1} }, onlyTells},
+		"little waits for it":    {func(l *overdueLeader) { l.decision.removal.Copies.TombstonesBelow = 19 }, onlyTells},
+		"nothing is overdue yet": {func(l *overdueLeader) { l.decision.removal.NowMs = time.Now().UnixMilli() }, effects{checksAgain: true}},
+		"the topic is tiered":    {func(l *overdueLeader) { l.decision.premises.tier = &tiered{} }, effects{}},
+		"Kafka's controllers":    {func(l *overdueLeader) { l.image = underKRaft() }, effects{}},
 	} {
 		l := newOverdueLeader(t)
 		c.change(l)

@@ -40,7 +40,7 @@ func (r *Replica) permitted(now time.Time) (p permitted) {
 	record := img.Removal(r.id())
 	r.locked(func() { p.requests = r.mu.requests })
 	p.requests = p.requests.With(permit.Requests(record, log))
-	if img.TracksRemovals() {
+	if img.Policy().Permits {
 		p.below = permit.Below(record, log)
 		return p
 	}
@@ -74,7 +74,7 @@ func (r *Replica) offerTombstones(decided *decision, now time.Time) (notYet bool
 		return true
 	}
 	img := r.c.o.Applied()
-	if p := img.Partition(r.log.Name()); p == nil || p.LeaderEpoch != epoch || !img.TracksRemovals() {
+	if p := img.Partition(r.log.Name()); p == nil || p.LeaderEpoch != epoch || !img.Policy().Permits {
 		r.checkAt(now.Add(passes.MinRetry)) // The broker is still applying the election.
 		return true
 	}
@@ -209,14 +209,11 @@ func (c *Compactor) applyToPermits(d *metadata.Delta) {
 			r.permits().AskAgainNow()
 		}
 	}
-	if d.New.TracksRemovals() && !d.Old.TracksRemovals() { // From this feature level on, each leader needs a first permit.
-		c.checkAll()
-	}
 }
 
-// reportUnusableDefault covers groups that are named in the broker's own file, which no controller checks against the feature level.
+// reportUnusableDefault covers groups that are named in the broker's own file, which Apache Kafka's controllers cannot wait for.
 func (c *Compactor) reportUnusableDefault(img *metadata.Image) {
-	refusal := img.CheckConfigLevel(metadata.HeldGroupsKey)
+	refusal := img.Policy().RequireOwnControllers("Topics with " + metadata.HeldGroupsKey)
 	if refusal == nil {
 		return
 	}

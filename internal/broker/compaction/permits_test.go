@@ -38,14 +38,23 @@ func (c *fakeController) Forward(_ context.Context, req kmsg.Request) (kmsg.Resp
 	return &private.ReleaseTombstonesResponse{ErrorCodes: []int16{0}}, nil
 }
 
-// upgrade raises the cluster to the level at which tombstones need a permit.
-func (l *fakeLog) upgrade() {
+// handOver replaces Apache Kafka's controllers, so that tombstones need a permit.
+func (l *fakeLog) handOver() {
 	l.listed.Store(true)
-	l.controller.apply(&metadata.TopicRecord{Name: "t", ID: l.TopicID()},
+	img, _, err := metadata.Empty().Apply([]metadata.Record{&metadata.ClusterRecord{ClusterID: "c"}, &metadata.TopicRecord{Name: "t", ID: l.TopicID()},
 		&metadata.PartitionRecord{TopicID: l.TopicID(), State: metadata.Partition{Leader: 1, Replicas: []int32{1}, ISR: []int32{1},
-			Incarnations: []int64{1}, Directories: []model.UUID{{}}}},
-		&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelGroupHolds})
+			Incarnations: []int64{1}, Directories: []model.UUID{{}}}}})
+	require.NoError(l.t, err)
+	l.replica.c.ImageApplied(metadata.Diff(l.controller.image.Swap(img), img))
 	time.Sleep(time.Second)
+}
+
+func underKRaft() *metadata.Image {
+	b := metadata.NewBuilder(metadata.Empty())
+	b.SetUnderKRaft()
+	_ = b.Apply(&metadata.ClusterRecord{ClusterID: "c"}) // An empty image takes it.
+	img, _ := b.Build()
+	return img
 }
 
 func (l *fakeLog) tombstonesAfter(d time.Duration) int64 {
@@ -56,13 +65,13 @@ func (l *fakeLog) tombstonesAfter(d time.Duration) int64 {
 }
 
 // compaction.K1, compaction.K7
-func TestTombstoneFromBeforeTheUpgradeWaitsForTheControllerAndThenCostsNothing(t *testing.T) {
+func TestTombstoneFromBeforeTheHandoverWaitsForTheControllerAndThenCostsNothing(t *testing.T) {
 	withLog(t, dayLag, func(t *testing.T, l *fakeLog) {
 		l.write(time.Now(), []byte("v"))
 		l.deleteKey()
 		require.EqualValues(t, 1, l.tombstonesAfter(day+time.Hour))
 		require.Nil(t, l.replica.permitState(time.Now()))
-		l.upgrade()
+		l.handOver()
 		require.Equal(t, &private.ReleaseState{SafeFrom: 1, HeldSince: -1}, l.replica.permitState(time.Now()))
 
 		l.controller.down.Store(true)
@@ -88,7 +97,7 @@ func TestTombstoneThatTheLeaderHasSupersededWaitsForTheFollowersNextPass(t *test
 		require.EqualValues(t, 1, l.tombstonesAfter(time.Hour))
 		l.write(time.Now(), []byte("v"))
 		l.replica.Update(&metadata.Partition{Leader: 2, LeaderEpoch: 1, Replicas: []int32{1, 2}, Incarnations: []int64{1, 1}})
-		l.upgrade()
+		l.handOver()
 		require.EqualValues(t, 1, l.tombstonesAfter(10*day))
 		require.EqualValues(t, 1, l.rolls.Load())
 
@@ -100,7 +109,7 @@ func TestTombstoneThatTheLeaderHasSupersededWaitsForTheFollowersNextPass(t *test
 // compaction.K8
 func TestWrongClockNeitherSetsNorObeysADeleteHorizon(t *testing.T) {
 	withLog(t, dayLag, func(t *testing.T, l *fakeLog) {
-		l.upgrade()
+		l.handOver()
 		l.deleteKey()
 		l.wrongClock.Store(true)
 		time.Sleep(3 * day)
@@ -121,7 +130,7 @@ func TestWrongClockNeitherSetsNorObeysADeleteHorizon(t *testing.T) {
 // compaction.K8
 func TestWrongClockStopsOnlyWhatDependsOnTime(t *testing.T) {
 	withLog(t, []string{distantDeadline}, func(t *testing.T, l *fakeLog) {
-		l.upgrade()
+		l.handOver()
 		l.wrongClock.Store(true)
 		l.write(time.Now(), []byte("v"))
 		l.deleteKey()

@@ -29,11 +29,11 @@ type confirmation struct {
 	requests int
 }
 
-// compactsByDefault reports whether only this broker's default makes the topic compacted. It is false below the feature level at which
+// compactsByDefault reports whether only this broker's default makes the topic compacted. It is false during a takeover, when not
 // every leader answers reports, and for a tiered topic, whose disks follow the leader anyway.
 func (r *Replica) compactsByDefault() bool {
 	img := r.c.o.Image()
-	if !r.compacted() || r.tier.Load() != nil || img.Feature(metadata.FeatureKbrokerVersion) < metadata.LevelLogIntegrity {
+	if !r.compacted() || r.tier.Load() != nil || !img.Policy().Integrity {
 		return false
 	}
 	return !strings.Contains(img.Config(metadata.ResourceTopic, r.log.Name().Topic)["cleanup.policy"], "compact")

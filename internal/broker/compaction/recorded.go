@@ -13,7 +13,7 @@ import (
 
 // recordedIn returns how far a partition's limits may rise. A single replica has no other that it could differ from.
 func (c *Compactor) recordedIn(p *metadata.Partition) int64 {
-	if len(p.Replicas) == 1 || !c.o.Image().TracksIntegrity() {
+	if len(p.Replicas) == 1 || !c.o.Image().Policy().Integrity {
 		return coord.NoRecordNeeded
 	}
 	return p.Integrity.Value().CompactedBelow
@@ -51,7 +51,7 @@ func (r *Replica) PendingRecord(self metadata.Replica) metadata.LogReport {
 // tombstones and markers needs none.
 func (r *Replica) pendingRisesLocked() (rises []metadata.LimitRise) {
 	d := r.local.Load()
-	if d == nil || !r.leadsLocked() || !r.c.o.Image().BoundsRemovalWaits() {
+	if d == nil || !r.leadsLocked() || !r.c.o.Image().Policy().Integrity {
 		return nil
 	}
 	if retained := &d.inventory.retained; retained.Tombstones+retained.Markers == 0 {

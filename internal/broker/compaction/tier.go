@@ -101,11 +101,7 @@ func (t *tiered) addFactsLocked(d *decision, now time.Time) {
 // recordedFloor returns how far the metadata let a tiered partition remove tombstones and markers. If the topic leaves its tier later,
 // the manifest is gone, and only this record shows that broker 3 has missed a tombstone (T20).
 func (t *tiered) recordedFloor() int64 {
-	img := t.r.c.o.Image()
-	if !img.TracksIntegrity() {
-		return coord.NoRecordNeeded
-	}
-	if p := img.Partition(t.r.log.Name()); p != nil {
+	if p := t.r.c.o.Image().Partition(t.r.log.Name()); p != nil {
 		return p.Integrity.Value().TierFloor
 	}
 	return 0

@@ -8,7 +8,6 @@ import (
 	"github.com/kbroker/kbroker/cleaner"
 	"github.com/kbroker/kbroker/internal/broker/compaction/passes"
 	"github.com/kbroker/kbroker/internal/broker/compaction/schedule"
-	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/tier/sift"
 )
 
@@ -95,7 +94,6 @@ func (t *tiered) compact(ctx context.Context, j *job) (sift.Result, error) {
 		Throttle:   t.driver.guard(j.decided, c.pacer.Throttle()),
 		MapBytes:   cfg.DedupeBuffer / int64(max(cfg.Threads, 1)),
 		LoadFactor: cfg.LoadFactor,
-		Summaries:  c.o.Image().Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelTierSummaries,
 	})
 	m := t.store.Current()
 	if err != nil || m == nil || len(m.Objects) == 0 {

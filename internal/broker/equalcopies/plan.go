@@ -39,8 +39,8 @@ type survey struct {
 	copies []Copy
 	// compactedBelow is the highest offset that the metadata or any replica knows to be compacted.
 	compactedBelow int64
-	// absent is why a replica cannot be compared now, and outdated is the same for a broker whose release cannot do it at all.
-	absent, outdated error
+	// absent is why a replica cannot be compared now, and kafka is the same for a broker of Apache Kafka, which cannot do it at all.
+	absent, kafka error
 }
 
 // pair is two copies, and the offsets at which they must be equal.
@@ -60,7 +60,7 @@ func (s *survey) bound() int64 {
 
 // plan returns what has to be compared before the offsets from one on can be trusted, or why that is not possible now.
 func (s *survey) plan(from int64, everyReplica bool) ([]pair, *erasedapi.Equality) {
-	missing := cmp.Or(s.absent, s.outdated)
+	missing := cmp.Or(s.absent, s.kafka)
 	switch {
 	case missing != nil && s.compactedBelow > s.logStart: // The missing replica may have compacted further than all others.
 		return nil, unavailable(missing)

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -18,7 +17,7 @@ import (
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
-var errOutdated = errors.New("it runs a release before 0.7.0, and must be upgraded")
+var errKafka = errors.New("it runs Apache Kafka")
 
 // copiesRequest asks a broker for its copies of some partitions.
 type copiesRequest struct {
@@ -48,8 +47,8 @@ func (s *Service) askReplicas(ctx context.Context, img *metadata.Image, t *metad
 		switch b := img.Broker(id); {
 		case b == nil || b.Fenced:
 			r.err = errors.New("it is down")
-		case !slices.ContainsFunc(b.Features, supportsComparisons):
-			r.err = errOutdated
+		case !img.Policy().PrivateMessagesWith(id):
+			r.err = errKafka
 		default:
 			asking.Go(func() {
 				r.copies, r.err = ask(ctx, s, id, surveyTimeout, copiesOperation, s.describeOwn, copiesRequest{t.ID, own})
@@ -60,18 +59,14 @@ func (s *Service) askReplicas(ctx context.Context, img *metadata.Image, t *metad
 	return reports
 }
 
-func supportsComparisons(f metadata.FeatureRange) bool {
-	return f.Name == metadata.FeatureKbrokerVersion && f.Max >= metadata.LevelEqualCopies
-}
-
 // add takes a broker's report about one partition. A replica outside the ISR may have another history, so it only tells of compaction.
 func (s *survey) add(broker int32, inSync bool, copies []Copy, err error) {
 	for _, c := range copies {
 		s.compactedBelow = max(s.compactedBelow, c.CompactedBelow)
 	}
 	switch {
-	case errors.Is(err, errOutdated):
-		s.outdated = fmt.Errorf("broker %d: %w", broker, err)
+	case errors.Is(err, errKafka):
+		s.kafka = fmt.Errorf("broker %d: %w", broker, err)
 	case err != nil:
 		s.absent = fmt.Errorf("broker %d: %w", broker, err)
 	case len(copies) == 0 || !inSync:

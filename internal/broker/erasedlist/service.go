@@ -75,7 +75,7 @@ func (s *Service) check(ctx context.Context, who operation.Caller, e erasedapi.E
 		return nil, err
 	}
 	img := s.Image()
-	if err := img.RequireRecordErasure(); err != nil { // An older controller would close the connection.
+	if err := img.RequireRecordErasure(); err != nil { // Apache Kafka's controller would close the connection.
 		return nil, fmt.Errorf("%w: %w", err, kerr.PolicyViolation)
 	}
 	change := &erasedapi.Change{Erasure: e, User: who.Caller}

@@ -103,7 +103,7 @@ func (s *Service) Run(ctx context.Context) {
 	dropped := time.Now()
 	for loop.Sleep(ctx, tick, nil) {
 		newest := s.o.Host.Image()
-		if supported(newest) != nil {
+		if newest.ClusterID() == "" || supported(newest) != nil { // The empty image of a start would drop the saved times.
 			continue
 		}
 		if newest != img {
@@ -129,10 +129,7 @@ func (s *Service) Run(ctx context.Context) {
 }
 
 func supported(img *metadata.Image) error {
-	if img.UnderKRaft() {
-		return fmt.Errorf("erasure times need kbroker's controllers; finish the takeover: %w", kerr.UnsupportedVersion)
-	}
-	if err := img.RequireLevel(metadata.LevelErasure, "erasure times"); err != nil {
+	if err := img.Policy().RequireOwnControllers("erasure times"); err != nil {
 		return fmt.Errorf("%w: %w", err, kerr.UnsupportedVersion)
 	}
 	return nil

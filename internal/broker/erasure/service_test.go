@@ -30,6 +30,18 @@ func (emptyHost) ClockTrusted(time.Time) bool             { return true }
 func (emptyHost) LogsOf(model.PartitionID) ([]Log, error) { return nil, nil }
 func (emptyHost) LooseCopies() []copies.Loose             { return nil }
 
+func TestErasureTimesOutlastAStartThatOpensItsLogsSlowly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		id := model.UUID{1}
+		s := &Service{o: Options{Host: emptyHost{img: metadata.Empty(), cfg: config.Default()}}, surveying: make(turn, 1),
+			watched: map[model.UUID]*watch{id: newWatch(ledger{})}, saved: map[model.UUID]ledger{id: {}}}
+		ctx, cancel := context.WithTimeout(t.Context(), 3*tick)
+		defer cancel()
+		s.Run(ctx)
+		require.Contains(t, s.watched, id)
+	})
+}
+
 func TestQuestionsThatWaitTogetherShareASurvey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		img, _ := oneReplica(t)

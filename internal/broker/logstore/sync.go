@@ -35,7 +35,7 @@ type syncState struct {
 	failure atomic.Pointer[error]
 }
 
-// EnableJournals lets syncs use journal files, which earlier releases and Apache Kafka would not replay.
+// EnableJournals lets syncs use journal files, which Apache Kafka would not replay.
 func (s *Store) EnableJournals(format journal.Format) {
 	s.stampedJournals.Store(format == journal.Stamped)
 	s.journals.Store(true)

@@ -80,8 +80,8 @@ func (c *Client) HeartbeatLoop(ctx context.Context) error {
 // HeartbeatNow makes HeartbeatLoop send the next heartbeat at once. It does not block.
 func (c *Client) HeartbeatNow() { c.heartbeatHint.Wake() }
 
-// Suspect replaces the suspicions that every heartbeat carries, and sends one at once. It keeps the slice and does not block. The cluster
-// must be at metadata.LevelProbes.
+// Suspect replaces the suspicions that every heartbeat carries, and sends one at once. It keeps the slice and does not block. The policy
+// must allow private messages.
 func (c *Client) Suspect(suspicions []private.Suspicion) {
 	c.suspicions.Store(&suspicions)
 	c.HeartbeatNow()

@@ -49,10 +49,13 @@ type attempt struct {
 // run returns nil if the hole is closed.
 func (j *attempt) run(ctx context.Context) error {
 	r := j.r
-	j.scope = scopeOf(r.tierMayLack(j.hole), r.mayRepairBelowFloor())
-	if uploaded := r.uploadedBelow(); !j.scope.closesOnDisk(j.loss.accepted) && onlyEndIsCopied(j.hole, uploaded, r.log().FetchFloor()) {
+	j.scope = aboveFloor
+	if r.tierMayLack(j.hole) {
+		j.scope = belowFloor
+	}
+	if uploaded := r.uploadedBelow(); j.scope == aboveFloor && onlyEndIsCopied(j.hole, uploaded, r.log().FetchFloor()) {
 		defer func(whole partition.Damage) { j.hole = whole }(j.hole)
-		j.hole.From, j.scope = uploaded, aboveFloor
+		j.hole.From = uploaded
 		return cmp.Or(j.fill(ctx), errAwaitsDrop)
 	}
 	return j.fill(ctx)
@@ -82,9 +85,6 @@ func (j *attempt) fill(ctx context.Context) error {
 func (j *attempt) search(ctx context.Context) error {
 	r := j.r
 	if floorForbidsCopy := j.hole.From < j.want.FetchFloor && j.scope != belowFloor; floorForbidsCopy && len(j.want.Sources) > 0 { // T14
-		if j.scope == belowFloorAfterUpgrade {
-			return errFloorNeedsLevel
-		}
 		return errBelowFetchFloor
 	}
 	j.firstHeld = j.hole.From

@@ -6,7 +6,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/kbroker/kbroker/internal/metadata"
 	tierrepair "github.com/kbroker/kbroker/internal/tier/repair"
 	"github.com/kbroker/kbroker/partition"
 	"github.com/kbroker/kbroker/replication"
@@ -17,18 +16,11 @@ import (
 
 var errBelowFetchFloor = errors.New("a copy from another replica could bring deleted keys back, because tombstones have been removed there")
 
-var errFloorNeedsLevel = fmt.Errorf("%w, and the disks can repair each other there only at kbroker.version 4; upgrade all nodes and run "+
-	"kbroker feature upgrade", tierrepair.ErrBelowFetchFloor)
-
 // errUnsafeCopy is how a source that has the records says so.
 var errUnsafeCopy = kerr.OffsetNotAvailable
 
-// tierFloor returns the offset below which any replica may have removed tombstones, or 0 before kbroker.version 4.
+// tierFloor returns the offset below which any replica may have removed tombstones.
 func (r *Log) tierFloor() int64 { return r.replica.State().Integrity.Value().TierFloor }
-
-func (r *Log) mayRepairBelowFloor() bool {
-	return r.s.o.Image().Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelRepairBelowFloor
-}
 
 // tierCleanUpTo returns how far the tier is known to be compacted.
 func (r *Log) tierCleanUpTo() int64 {
@@ -77,8 +69,6 @@ func (j *attempt) explainFloor(source int32, err error) error {
 		diskCleanUpTo: j.want.CleanUpTo, tierCleanUpTo: j.r.tierCleanUpTo(), tierFloor: j.r.tierFloor()}
 	switch facts.obstacle(err) {
 	case noFloorObstacle:
-	case levelTooLow:
-		return errFloorNeedsLevel
 	case thisDiskBehind:
 		return fmt.Errorf("%w, and broker %d is behind in compaction, so it may still have deleted keys. Let another broker lead, and follow "+
 			"the advice for that one. Only if all others are behind too, or their disks begin above these offsets, reassign the partition to "+

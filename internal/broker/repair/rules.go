@@ -50,26 +50,10 @@ type scope int
 const (
 	// aboveFloor is the usual scope. What lies below the fetch floor is left to the tier.
 	aboveFloor scope = iota
-	// belowFloor applies if an object may be damaged too. Each source then checks that its copy is safe.
+	// belowFloor applies if an object may be damaged too. The whole hole is then repaired or given up here, and each source
+	// checks that its copy is safe.
 	belowFloor
-	// belowFloorAfterUpgrade takes its place before kbroker.version 4, where sources cannot check that. It copies like aboveFloor.
-	belowFloorAfterUpgrade
 )
-
-func scopeOf(tierMayLack, sourcesCanCheck bool) scope {
-	switch {
-	case !tierMayLack:
-		return aboveFloor
-	case sourcesCanCheck:
-		return belowFloor
-	}
-	return belowFloorAfterUpgrade
-}
-
-// closesOnDisk reports whether the whole hole is repaired or given up here, because the tier cannot be relied on for a part of it.
-func (s scope) closesOnDisk(lossAccepted bool) bool {
-	return s == belowFloor || (s == belowFloorAfterUpgrade && lossAccepted)
-}
 
 // onlyEndIsCopied reports whether a hole begins below the fetch floor and ends above the tier. With a hole from 100 to 299, the floor
 // at 150 and the end of the tier at 200, the offsets from 200 on are copied. Once they are uploaded, the segment can be dropped.
@@ -82,7 +66,6 @@ type floorObstacle int
 
 const (
 	noFloorObstacle floorObstacle = iota
-	levelTooLow
 	thisDiskBehind
 	sourceBehind
 )
@@ -110,11 +93,6 @@ func (f floorFacts) obstacle(read error) floorObstacle {
 	noCopy, unsafeCopy := errors.Is(read, replication.ErrNoCopy), errors.Is(read, errUnsafeCopy)
 	switch {
 	case f.scope == aboveFloor || f.sources == 0:
-	case f.scope == belowFloorAfterUpgrade:
-		// A source denies what it has below its floor, which may be anywhere in the compacted part.
-		if noCopy && f.hole.From < f.tierCleanUpTo {
-			return levelTooLow
-		}
 	case f.mayHideRemovedTombstone() && (unsafeCopy || noCopy):
 		return thisDiskBehind
 	case unsafeCopy:

@@ -24,18 +24,6 @@ func TestGapsAreLostWithTwoSignsOfThree(t *testing.T) {
 	}
 }
 
-func TestAHoleIsClosedOnDiskOnlyIfTheTierMayLackIt(t *testing.T) {
-	for _, c := range []struct{ tierMayLack, upgraded, accepted, want bool }{
-		{},
-		{upgraded: true, accepted: true},
-		{tierMayLack: true},
-		{tierMayLack: true, accepted: true, want: true},
-		{tierMayLack: true, upgraded: true, want: true},
-	} {
-		require.Equal(t, c.want, scopeOf(c.tierMayLack, c.upgraded).closesOnDisk(c.accepted), "%+v", c)
-	}
-}
-
 func TestOnlyTheEndOfAHoleAcrossFloorAndTierIsCopied(t *testing.T) {
 	for name, c := range map[string]struct {
 		uploaded, floor int64
@@ -59,8 +47,6 @@ func TestFloorObstacle(t *testing.T) {
 	}{
 		"the tier is intact":          {floorFacts{scope: aboveFloor, sources: 1, tierFloor: 200}, noCopy, noFloorObstacle},
 		"the only replica":            {floorFacts{scope: belowFloor, tierFloor: 200}, noCopy, noFloorObstacle},
-		"old level, compacted":        {floorFacts{scope: belowFloorAfterUpgrade, sources: 1, tierCleanUpTo: 101}, noCopy, levelTooLow},
-		"old level, not compacted":    {floorFacts{scope: belowFloorAfterUpgrade, sources: 1, tierCleanUpTo: 100}, noCopy, noFloorObstacle},
 		"behind, no copy":             {floorFacts{scope: belowFloor, sources: 1, tierFloor: 200, diskCleanUpTo: 149}, noCopy, thisDiskBehind},
 		"behind, unsafe copy":         {floorFacts{scope: belowFloor, sources: 1, tierFloor: 200}, errUnsafeCopy, thisDiskBehind},
 		"behind, safe copy":           {floorFacts{scope: belowFloor, sources: 1, tierFloor: 200}, nil, noFloorObstacle},

@@ -15,7 +15,7 @@ import (
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
-// orphanRetry spaces the reports of orphans. They fail for as long as the active controller is of the first release.
+// orphanRetry spaces the reports of orphans.
 const orphanRetry = 10 * time.Second
 
 // Reporter tells the controller of the orphans in a broker's directories.

@@ -68,7 +68,7 @@ func (s *Server) relay(r *http.Request) ([]byte, error) {
 	if holder == nil {
 		return nil, errNotElsewhere
 	}
-	if err := s.o.Image().RequireLevel(metadata.LevelConsoleRelay, "console sessions that span brokers"); err != nil {
+	if err := s.o.Image().Policy().RequireOwnControllers("console sessions that span brokers"); err != nil {
 		return nil, failf(http.StatusServiceUnavailable, "the proxy has to send this browser's requests to broker %d: %v", holder.ID, err)
 	}
 	// The cookie is not checked yet. So strangers must neither fill the memory with large bodies, nor occupy the relays with slow ones.

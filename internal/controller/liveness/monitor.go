@@ -26,14 +26,12 @@ const firstRetry = 2 * time.Millisecond
 // loses those with records. The first probe is a large one, so a target that has failed stays suspected while that lasts (liveness.D9).
 const paddedEvery = 16
 
-// Options are the dependencies of a Monitor. All but Padded and Contact are required.
+// Options are the dependencies of a Monitor. All but Contact are required.
 type Options struct {
 	// Targets returns the nodes to watch, and how long they may be silent. Run calls it at its start and after each Refresh.
 	Targets func() (targets []Target, timeout time.Duration)
 	Address func(node int32) (string, error)
 	Peer    peer.Options
-	// Padded reports whether the targets know probes with a large answer. Nil means no.
-	Padded func() bool
 	// Report receives all current suspicions whenever they change. It must not modify them.
 	Report  func([]private.Suspicion)
 	Contact Contact
@@ -158,7 +156,7 @@ func (m *Monitor) probeLoop(ctx context.Context, p *prober, timeout time.Duratio
 	var wait, retry time.Duration // the first probe on a connection is answered at once
 	answers := 0                  // on this connection
 	for ctx.Err() == nil {
-		padded := answers%paddedEvery == 0 && m.several.Load() && m.o.Padded != nil && m.o.Padded()
+		padded := answers%paddedEvery == 0 && m.several.Load()
 		err := probe(ctx, link, wait, timeout, padded)
 		m.observe(p, err, timeout)
 		if err == nil {

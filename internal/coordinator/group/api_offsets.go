@@ -154,11 +154,6 @@ func (c *Coordinator) WriteMarker(partition int32, m model.Marker, done func(err
 	c.rt.WriteMarker(partition, m, done)
 }
 
-// PendingTopics returns the topics of which a producer's open transaction has offsets in a partition of the offsets topic.
-func (c *Coordinator) PendingTopics(ctx context.Context, partition int32, producerID int64) ([]string, error) {
-	return coordinator.Peek(ctx, c.rt, partition, func(s *shard, _ time.Time) []string { return s.offsets.PendingTopics(producerID) })
-}
-
 // OffsetFetch handles OffsetFetch in the form of version 9: a list of groups, with topics by name. It returns the offsets
 // at the high watermark (offsets.G7).
 func (c *Coordinator) OffsetFetch(ctx context.Context, who identity.Caller, req *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchResponse {

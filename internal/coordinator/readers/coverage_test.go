@@ -16,11 +16,10 @@ import (
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
-// newLeaderLab returns a lab on the partition's leader, in a cluster that keeps notes.
+// newLeaderLab returns a lab on the partition's leader.
 func newLeaderLab(t *testing.T) *lab {
 	l := newLab(t, "g")
 	l.service.o.NodeID = 2
-	l.apply(t, &metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LatestLevel})
 	return l
 }
 

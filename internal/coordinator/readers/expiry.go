@@ -13,7 +13,7 @@ import (
 // MayExpire reports whether an offset that has outlived its retention may go. It stays while the topic names its group, and until its
 // miss is in the metadata (readers.D4). The topic must be in img.
 func (t *Tracker) MayExpire(img *metadata.Image, p Position) bool {
-	if t == nil || p.Offset < 0 || !img.TracksRemovals() {
+	if t == nil || p.Offset < 0 || !img.Policy().Permits {
 		return true
 	}
 	policy, removal := t.policy(img, p.Topic), cmp.Or(img.Removal(p.PartitionID), &metadata.Removal{})
@@ -24,9 +24,6 @@ func (t *Tracker) MayExpire(img *metadata.Image, p Position) bool {
 	miss := p.miss()
 	if miss.Grade <= reading.Possible || policy.ignores(p.Group) {
 		return true
-	}
-	if !img.KeepsReaderNotes() {
-		return miss.Grade < reading.Stale
 	}
 	if stored := img.ReaderNote(p.noteKey()); stored.Miss.Grade >= miss.Grade {
 		return true

@@ -82,7 +82,7 @@ const saveStopsTimeout = 500 * time.Millisecond
 
 // SaveStops stores how far the clients have read before the broker stops. Maintenance often stops them only seconds earlier.
 func (s *Service) SaveStops(ctx context.Context) {
-	if !s.o.Image().KeepsReaderStops() {
+	if !s.o.Image().Policy().Permits {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, saveStopsTimeout)
@@ -139,7 +139,7 @@ func clientFields(img *metadata.Image, n reading.Note) []zap.Field {
 // offsets alone, so they can go on. A later miss is reported again.
 func (s *Service) Acknowledge(ctx context.Context, topic string, selected func(*private.Reader) bool) (int, error) {
 	img := s.o.Image()
-	if err := img.RequireLevel(metadata.LevelReaderNotes, "Acknowledgements"); err != nil {
+	if err := img.Policy().RequireOwnControllers("Acknowledgements"); err != nil {
 		return 0, fmt.Errorf("%w: %w", err, kerr.UnsupportedVersion)
 	}
 	t := img.Topic(topic)

@@ -40,7 +40,7 @@ func (p *Position) miss() reading.Miss {
 		m.Grade = reading.None
 	case p.Reading.Doubtful:
 		m.Grade = reading.Possible
-	case p.Reading.Resumed || p.Offset > m.Offset: // the flag needs LevelReaderNotes
+	case p.Reading.Resumed || p.Offset > m.Offset: // Offsets that release 0.3.0 has stored lack the flag.
 		m.Grade = reading.Stale
 	}
 	return m
@@ -138,8 +138,7 @@ func (t *Tracker) Commit(img *metadata.Image, removal *metadata.Removal, from *P
 		}
 		return from.Reading
 	}
-	c := coord.Commit{From: from.Offset, To: to, NowMs: now.UnixMilli(),
-		Graded: img.KeepsReaderNotes(), CompactedBelow: removal.CompactedBelow()}
+	c := coord.Commit{From: from.Offset, To: to, NowMs: now.UnixMilli(), CompactedBelow: removal.CompactedBelow()}
 	if oldestMs, found := coord.FirstDue(removal.Upcoming, 0); found && from.Offset < c.CompactedBelow && oldestMs <= c.NowMs {
 		p := t.policy(img, from.Topic)
 		c.Late = !p.holds(from.Group) || (p.timeout >= 0 && p.holdEndMs(oldestMs) <= c.NowMs)

@@ -3,7 +3,7 @@ package erasedapi
 import "github.com/kbroker/kbroker/internal/base/operation"
 
 // Compare asks whether the copies of some partitions have the same records wherever one of them may have been compacted. A broker
-// answers for the partitions that it leads. It needs READ on the topic, and a broker that supports metadata.LevelEqualCopies.
+// answers for the partitions that it leads. It needs READ on the topic.
 const Compare operation.Name[Comparison, map[int32]Equality] = "compare"
 
 // Comparison selects partitions.

@@ -11,7 +11,7 @@ const (
 	Logs operation.Name[LogsArguments, []TopicLogs] = "logs"
 	// CopyOffsets commits group offsets at their coordinator.
 	CopyOffsets operation.Name[[]GroupOffsets, CopiedOffsets] = "copy-offsets"
-	// LocalGroups describes the groups that have offsets in a mirror's topics. It needs metadata.LevelMirrorControl.
+	// LocalGroups describes the groups that have offsets in a mirror's topics.
 	LocalGroups operation.Name[LocalGroupsArguments, []LocalGroup] = "local-groups"
 	// Promotions comes from another cluster that wants to adopt its topics. Given that cluster's id, it returns the topics that
 	// were promoted from there, by name.
@@ -38,7 +38,7 @@ type GroupOffsets struct {
 	Offsets []Offset `json:"offsets"`
 	// CompareOnly commits nothing, and asks for CopiedOffsets.Conflicts.
 	CompareOnly bool `json:"compareOnly,omitempty"`
-	// Action needs metadata.LevelMirrorControl. Without one, the offsets are committed.
+	// Without an Action, the offsets are committed.
 	Action OffsetAction `json:"action,omitempty"`
 }
 

@@ -26,8 +26,6 @@ type Change struct {
 	FailOver   *TopicNames    `json:"failOver,omitempty"`
 	Delete     bool           `json:"delete,omitempty"`
 
-	// The fields below need metadata.LevelMirrorControl.
-
 	// BeginUndo locks the producers of promoted topics out. FinishUndo then lets the topics follow, or CancelUndo promotes them again.
 	BeginUndo  []TopicEnds  `json:"beginUndo,omitempty"`
 	FinishUndo []TopicEnds  `json:"finishUndo,omitempty"`
@@ -36,14 +34,14 @@ type Change struct {
 	Prune       []model.UUID      `json:"prune,omitempty"`
 	Acknowledge []Acknowledgement `json:"acknowledge,omitempty"`
 
-	// NoteSwitch marks the mirror as switched if all its selected topics are promoted. It needs metadata.LevelLateTopics.
+	// NoteSwitch marks the mirror as switched if all its selected topics are promoted.
 	NoteSwitch bool `json:"noteSwitch,omitempty"`
 }
 
 // Acknowledgement accepts the late writes to the source of a promoted topic, up to some ends.
 type Acknowledgement struct {
 	TopicID model.UUID `json:"topicId"`
-	// LateTopic takes the place of TopicID for a topic that was never copied. It needs metadata.LevelLateTopics.
+	// LateTopic takes the place of TopicID for a topic that was never copied.
 	LateTopic string `json:"lateTopic,omitempty"`
 	metadata.SourceEnds
 }

@@ -43,19 +43,6 @@ func NoSuchTopic(mirror, topic string) error {
 	return Refuse("mirror %s has no topic %.250q; 'kbroker mirror describe %[1]s' shows its topics", mirror, topic)
 }
 
-// RequireControl refuses something, named in the plural, below metadata.LevelMirrorControl.
-func RequireControl(img *metadata.Image, what string) error {
-	if err := img.RequireLevel(metadata.LevelMirrorControl, what); err != nil {
-		return Refuse("%v", err)
-	}
-	return nil
-}
-
-// HasControl reports whether the cluster has reached metadata.LevelMirrorControl.
-func HasControl(img *metadata.Image) bool {
-	return img.Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelMirrorControl
-}
-
 // CheckBrokerCount refuses a source with more brokers than any real cluster has, because each may cost a connection.
 func CheckBrokerCount(n int) error {
 	const most = 5000

@@ -2,7 +2,7 @@ package mirrorapi
 
 import "github.com/kbroker/kbroker/internal/base/operation"
 
-// NeededInput is sent by a leader to the syncing broker, with the name of a mirror. It needs metadata.LevelMirrorStarts.
+// NeededInput is sent by a leader to the syncing broker, with the name of a mirror.
 const NeededInput operation.Name[string, Needed] = "needed-input"
 
 // Needed says which records the groups would read again after a failover, although they have passed them in the source.

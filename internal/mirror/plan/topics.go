@@ -46,7 +46,7 @@ func Topics(s *Snapshot, l Local, configs *Configs) (changes []mirrorapi.CopiedT
 // SwitchIsDue reports whether a mirror has become switched without a promotion, as when its last mirrored topic was excluded, or deleted
 // on both sides. The snapshot must have all selected topics of the source.
 func SwitchIsDue(s *Snapshot, l Local) bool {
-	if l.Image.Feature(metadata.FeatureKbrokerVersion) < metadata.LevelLateTopics || l.Image.MirrorIsPastSwitch(l.Mirror) {
+	if l.Mirror.IsPastSwitch() {
 		return false
 	}
 	for name := range s.Topics {

@@ -15,6 +15,10 @@ import (
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
+// firstLevelWithErasure is the kbroker.version of the first release that can erase records. The source may run any release, and
+// its erasures must not be overlooked.
+const firstLevelWithErasure = 6
+
 // Erased asks a leader which of the offsets from first to last are erased. canErase is false for a broker that does not know the
 // question, such as Apache Kafka's. That one gets only an ApiVersions request.
 func (c *Cluster) Erased(ctx context.Context, l Leader, first, last int64) (list *erased.List, canErase bool, err error) {
@@ -24,7 +28,7 @@ func (c *Cluster) Erased(ctx context.Context, l Leader, first, last int64) (list
 		if req.Arguments, err = json.Marshal(a); err != nil {
 			return page, err
 		}
-		answer, err := c.queries.DoIfSupported(ctx, l.Address, metadata.FeatureKbrokerVersion, metadata.LevelRecordErasure, req)
+		answer, err := c.queries.DoIfSupported(ctx, l.Address, metadata.FeatureKbrokerVersion, firstLevelWithErasure, req)
 		if err != nil {
 			return page, err
 		}

@@ -83,9 +83,6 @@ func (s *Syncer) examine(ctx context.Context, a mirrorapi.StepArguments, l plan.
 		p.Notes = append(p.Notes, "until all topics are promoted, names that the mirror selects are not created automatically; "+
 			"create new topics, such as those for dead letters, with 'kbroker topic create'")
 	}
-	if !mirrorapi.HasControl(l.Image) {
-		p.Notes = append(p.Notes, "until 'kbroker feature upgrade', a group that was deleted in the source keeps its copied offsets here")
-	}
 	return p
 }
 

@@ -30,9 +30,6 @@ func (s *Syncer) removeStale(ctx context.Context, applied *plan.Snapshot, l plan
 func (s *Syncer) findStale(
 	ctx context.Context, snapshot *plan.Snapshot, l plan.Local, selects func(topic string) bool,
 ) (removals []mirrorapi.GroupOffsets, kept []string, _ error) {
-	if !mirrorapi.HasControl(l.Image) {
-		return nil, nil, nil
-	}
 	here, err := s.cluster.Groups(ctx, mirrorapi.LocalGroupsArguments{Mirror: s.name})
 	if err != nil {
 		return nil, nil, err

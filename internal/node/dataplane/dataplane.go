@@ -74,7 +74,7 @@ func New(o Options) (p *Plane, err error) {
 	}
 	p.Transactions, err = txncoord.New(txncoord.Options{
 		Log: p.Broker.CoordinatorLog(), Config: b.Config.Transactions, ProducerIDs: p.Broker.Registration(),
-		Leaders: router, Markers: router, Fenced: router.fenced, Durability: router, Budget: b.Budget, AdmitID: router.admitID,
+		Leaders: router, Markers: router, Fenced: router.fenced, Budget: b.Budget, AdmitID: router.admitID,
 		Logger: log.Named("transactions"), Scheduler: b.Scheduler, ClockTrusted: b.ClockTrusted, NodeID: b.NodeID, Standalone: b.Config.Node.Standalone,
 		Partitions: func() int32 {
 			return p.partitionCount(model.TransactionStateTopic, config().Transactions.TopicPartitions)
@@ -84,7 +84,7 @@ func New(o Options) (p *Plane, err error) {
 	})
 	router.Client = txncoord.NewClient(txncoord.ClientOptions{
 		NodeID: b.NodeID, Local: p.Transactions, Leaders: router, Peers: o.Peers, Timeout: func() time.Duration { return config().Sockets.RequestTimeout },
-		Batching: func() bool { return o.Image().Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelBatchedJoins },
+		Batching: func() bool { return o.Image().Policy().PrivateMessages },
 	})
 	return p, err
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
@@ -21,9 +20,6 @@ const askLeaderTimeout = 5 * time.Second
 // fenced implements txncoord.Options.Fenced. Only a partition that has had a tier can have fenced a producer without its coordinator.
 func (t *txnRouter) fenced(ctx context.Context, id int64, epoch int16, partitions []model.TopicPartition) (bool, error) {
 	img := t.o.Image()
-	if img.Feature(metadata.FeatureKbrokerVersion) < metadata.LevelProducerChecks {
-		return false, nil
-	}
 	byLeader := map[int32][]model.TopicPartition{}
 	for _, tp := range partitions {
 		if p := img.Partition(tp); p != nil && img.Topic(tp.Topic).EverTiered {

@@ -132,14 +132,10 @@ func (w *Watcher) diskChanged(ctx context.Context, d *logdir.Dir, cause model.Im
 	if stuck && w.set.cfg.DetectsFailedController() {
 		w.resignStuck(ctx)
 	}
-	if cause == model.DiskReadOnly && w.broker != nil && !recordsImpairments(w.image()) {
-		// These controllers move leaders only from a directory that is offline.
+	if cause == model.DiskReadOnly && w.broker != nil && !w.image().Policy().OwnRecords {
+		// Apache Kafka's controllers move leaders only from a directory that is offline.
 		w.broker.FailDir(d, fmt.Errorf("log directory %s cannot be written: %w", d.Path(), syscall.EROFS))
 	}
-}
-
-func recordsImpairments(img *metadata.Image) bool {
-	return img.Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelRecovery
 }
 
 // replaceDiskFault records the state of one directory, and has the heartbeats report all faults.
@@ -199,7 +195,7 @@ func (w *Watcher) problems(onlyOwn bool) (problems []model.Problem) {
 		if onlyOwn && id != w.set.cfg.Node.ID {
 			continue
 		}
-		givesWay := recordsImpairments(img) && img.BrokerCount() > 1 && img.Broker(id) != nil
+		givesWay := img.Policy().OwnRecords && img.BrokerCount() > 1 && img.Broker(id) != nil
 		if givesWay || i.Cause != model.DiskFull { // a full disk as such has its own message
 			problems = append(problems, impairmentProblem(id, i, givesWay))
 		}

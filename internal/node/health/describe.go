@@ -89,7 +89,7 @@ func (h *Health) askController(ctx context.Context, m config.Voter, brief, silen
 	defer cancel()
 	address := net.JoinHostPort(m.Host, strconv.Itoa(int(m.Port)))
 	req := &private.DescribeProblemsRequest{Brief: brief || silent}
-	resp, err := h.o.Pool.DoAtIfSupported(ctx, m.ID, address, metadata.FeatureKbrokerVersion, metadata.LevelRecovery, req)
+	resp, err := h.o.Pool.DoAtIfSupported(ctx, m.ID, address, metadata.FeatureKbrokerVersion, metadata.OldestServedLevel, req)
 	if err == nil {
 		answer := resp.(*private.DescribeProblemsResponse)
 		if err = kerr.ErrorForCode(answer.ErrorCode); err == nil {

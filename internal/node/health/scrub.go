@@ -71,7 +71,7 @@ func (h *Health) scrubController(ctx context.Context, m config.Voter) []private.
 	ctx, cancel := context.WithTimeout(ctx, controllerScrubTimeout)
 	defer cancel()
 	address := net.JoinHostPort(m.Host, strconv.Itoa(int(m.Port)))
-	resp, err := h.o.Pool.DoAtIfSupported(ctx, m.ID, address, metadata.FeatureKbrokerVersion, metadata.LevelRecovery,
+	resp, err := h.o.Pool.DoAtIfSupported(ctx, m.ID, address, metadata.FeatureKbrokerVersion, metadata.OldestServedLevel,
 		&private.ScrubRequest{})
 	if err == nil {
 		answer := resp.(*private.ScrubResponse)

@@ -102,10 +102,10 @@ func (in *Inspector) forward(ctx context.Context, req *private.DescribeNodeReque
 	defer pool.Close()
 	ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
 	defer cancel()
-	resp, err := pool.DoAtIfSupported(ctx, req.NodeID, address, metadata.FeatureKbrokerVersion, metadata.LevelDescribeNode,
+	resp, err := pool.DoAtIfSupported(ctx, req.NodeID, address, metadata.FeatureKbrokerVersion, metadata.OldestServedLevel,
 		&private.DescribeNodeRequest{NodeID: req.NodeID, Forwarded: true, Part: req.Part})
 	if errors.Is(err, peer.ErrUnsupported) {
-		return nil, errors.New("it does not run kbroker 0.7.0 or later")
+		return nil, errors.New("it does not run kbroker 0.8.0 or later")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("it does not answer node %d at %s: %s", in.Config().Node.ID, address, netcause.Of(err))

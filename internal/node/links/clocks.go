@@ -43,14 +43,14 @@ func (l *Links) ClockPeers() (peers []clocks.Peer) {
 	return slices.Concat(peers, serving, fenced)
 }
 
-// AskTime implements clocks.Options.Ask. It goes by the level that the peer supports, so it also works during an upgrade and
+// AskTime implements clocks.Options.Ask. It goes by the level that the peer supports, so it also works
 // under Apache Kafka's controllers.
 func (l *Links) AskTime(ctx context.Context, p clocks.Peer) (time.Time, error) {
 	pool := l.brokers
 	if p.Voter {
 		pool = l.own
 	}
-	resp, err := pool.DoAtIfSupported(ctx, p.Node, p.Address, metadata.FeatureKbrokerVersion, metadata.LevelLogIntegrity,
+	resp, err := pool.DoAtIfSupported(ctx, p.Node, p.Address, metadata.FeatureKbrokerVersion, metadata.OldestServedLevel,
 		&private.ProbeRequest{WantTime: true})
 	if err != nil {
 		return time.Time{}, err

@@ -14,19 +14,13 @@ import (
 // leaderProbeTimeout is long because raft notices a silent leader by itself. The probes only have to notice a closed port.
 const leaderProbeTimeout = 20 * time.Second
 
-// ServesProbes reports whether all nodes answer probes.
-func ServesProbes(img *metadata.Image) bool {
-	return img.Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelProbes
-}
-
 // WatchBrokers returns a monitor that reports this broker's failed neighbors. The caller runs it.
 func (l *Links) WatchBrokers(subscribe func(quorum.Subscriber), report func([]private.Suspicion), contact liveness.Contact) *liveness.Monitor {
 	return newMonitor(subscribe, liveness.Options{
 		Peer: l.ToBrokers(), Address: l.BrokerAddress, Report: report, Contact: contact, Logger: l.o.Logger.Named("liveness"),
-		Padded: func() bool { return l.o.Image().Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelPaddedProbes },
 		Targets: func() ([]liveness.Target, time.Duration) {
 			img, cfg := l.o.Image(), l.o.Config
-			if !ServesProbes(img) || !cfg.DetectsFailedBrokers() {
+			if !img.Policy().PrivateMessages || !cfg.DetectsFailedBrokers() {
 				return nil, 0
 			}
 			return liveness.Neighbors(img.Brokers(), cfg.Node.ID), cfg.FailureDetection.Timeout
@@ -56,8 +50,7 @@ func (l *Links) WatchLeader(q Voter) *liveness.Monitor {
 		},
 		Targets: func() ([]liveness.Target, time.Duration) {
 			id, epoch := q.Leader()
-			if id == model.NoLeader || id == l.o.Config.Node.ID || !ServesProbes(q.Image()) ||
-				!l.o.Config.DetectsFailedController() {
+			if id == model.NoLeader || id == l.o.Config.Node.ID || !l.o.Config.DetectsFailedController() {
 				return nil, 0
 			}
 			return []liveness.Target{{Node: id, Epoch: int64(epoch)}}, leaderProbeTimeout
@@ -76,7 +69,7 @@ func (l *Links) WatchLeader(q Voter) *liveness.Monitor {
 func newMonitor(subscribe func(quorum.Subscriber), o liveness.Options) *liveness.Monitor {
 	m := liveness.New(o)
 	subscribe(func(_ *metadata.Image, d *metadata.Delta) {
-		if len(d.Brokers) > 0 || ServesProbes(d.Old) != ServesProbes(d.New) {
+		if len(d.Brokers) > 0 || d.HandedOver() {
 			m.Refresh()
 		}
 	})

@@ -17,7 +17,6 @@ import (
 	"github.com/kbroker/kbroker/internal/controller/membership"
 	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/metadata"
-	"github.com/kbroker/kbroker/internal/node/links"
 	"github.com/kbroker/kbroker/protocol/private"
 )
 
@@ -166,9 +165,9 @@ func (s *Startup) controllerAnswers(ctx context.Context, address string) bool {
 	return ok && answer.ErrorCode == 0
 }
 
-// brokerAnswers is the same for a broker. The first release knows no request that tells its id.
+// brokerAnswers is the same for a broker. Apache Kafka knows no request that tells its id.
 func (s *Startup) brokerAnswers(ctx context.Context, img *metadata.Image, address string) bool {
-	if !links.ServesProbes(img) {
+	if !img.Policy().PrivateMessages {
 		return false
 	}
 	answer, ok := s.askOnce(ctx, s.Links.ToBrokers(), address, &private.ProbeRequest{}).(*private.ProbeResponse)

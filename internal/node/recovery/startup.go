@@ -154,7 +154,7 @@ func askRecovery(ctx context.Context, pool *peer.Pool, address string, req *priv
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	a := Answer{Address: address}
-	resp, err := pool.DoIfSupported(ctx, address, metadata.FeatureKbrokerVersion, metadata.LevelRecovery, req)
+	resp, err := pool.DoIfSupported(ctx, address, metadata.FeatureKbrokerVersion, metadata.OldestServedLevel, req)
 	a.Err = err
 	if err == nil {
 		a.Response = resp.(*private.RecoveryResponse)

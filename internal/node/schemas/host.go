@@ -100,10 +100,10 @@ func (h *Host) Serve(ctx context.Context, req *private.SchemaRegistryRequest) *p
 	return resp
 }
 
-// CheckBatch is a broker.SchemaCheck. Below its feature level, only a takeover can have brought the configs, and not every broker
+// CheckBatch is a broker.SchemaCheck. During a takeover, the topics of Confluent Platform may have the configs, but not every broker
 // would apply them.
 func (h *Host) CheckBatch(ctx context.Context, began time.Time, topic string, rules *config.TopicSchemas, batch []byte) error {
-	if h.o.Registry.Image().Feature(metadata.FeatureKbrokerVersion) < metadata.LevelSchemaValidation {
+	if !h.o.Registry.Image().Policy().OwnRecords {
 		return nil
 	}
 	r, err := h.Start()

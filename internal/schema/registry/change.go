@@ -59,7 +59,7 @@ func (r *Registry) registered(ctx context.Context, who identity.Caller, c *state
 }
 
 func (r *Registry) change(ctx context.Context, who identity.Caller, c *state.Change) (result state.Result, err error) {
-	if err := checkLevel(r.o.Image()); err != nil {
+	if err := checkControllers(r.o.Image()); err != nil {
 		return result, err
 	}
 	// A leader that has failed must be noticed before the change is sent, or its outcome would be unknown.

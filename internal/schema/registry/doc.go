@@ -20,7 +20,7 @@
 //	    the request began. If that cannot be established, the error is state.Unavailable.
 //	registry.R4  A follower starts again from the beginning if it may have missed a tombstone or kept a truncated record. It serves
 //	    the previous state until the new one is complete.
-//	registry.R5  Nothing is written below metadata.LevelSchemaRegistry, while another registry's group has members, or while a
+//	registry.R5  Nothing is written under Apache Kafka's controllers, while another registry's group has members, or while a
 //	    mirror copies the topic.
 //	registry.R6  A change is repeated only if it had no effect or is repeatable.
 //

@@ -19,7 +19,7 @@ const noopKey = `{"keytype":"NOOP","magic":0}`
 // reportStalls asks the leader for a repair whenever the follower cannot reach the high watermark.
 func (r *Registry) reportStalls(ctx context.Context) {
 	for r.loops.Await(ctx, r.stalled.Next()) == nil {
-		if !hasLevel(r.o.Image()) {
+		if !r.o.Image().Policy().PrivateMessages {
 			continue
 		}
 		attempt, cancel := context.WithTimeout(ctx, forwardedTimeout)

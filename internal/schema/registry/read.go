@@ -9,7 +9,6 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/identity"
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/schema/memory"
 	"github.com/kbroker/kbroker/internal/schema/state"
 	"github.com/kbroker/kbroker/protocol/private"
@@ -170,7 +169,7 @@ func (r *Registry) askPosition(ctx context.Context, t *tenure) (position, error)
 		return position{}, r.confirmNoTopic(ctx)
 	case t.ID == model.NoLeader:
 		return position{}, errNoLeader
-	case !hasLevel(r.o.Image()):
+	case !r.o.Image().Policy().PrivateMessages:
 		end, err := r.o.Cluster.Offset(ctx, t.Leader, highWatermark) // the leader may know only Kafka's requests
 		return position{t.TopicID, t.Epoch, end}, err
 	case t.ID == r.o.NodeID:
@@ -184,17 +183,13 @@ func (r *Registry) askPosition(ctx context.Context, t *tenure) (position, error)
 	return position{resp.TopicID, resp.LeaderEpoch, resp.Offset}, errorOf(resp.ErrorCode, resp.ErrorMessage)
 }
 
-func hasLevel(img *metadata.Image) bool {
-	return img.Policy().PrivateMessages && img.Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelSchemaRegistry
-}
-
 // topicLost says what to do when the metadata know of schemas and their topic is missing, as during a restore.
 const topicLost = "the cluster has given out schema ids, but topic _schemas does not exist. Restore it, or give its schemas up " +
 	"with 'kbroker topic create _schemas --partitions 1 --config cleanup.policy=compact'"
 
 // confirmNoTopic returns nil if the registry is really empty. Another broker may have created the topic a moment ago.
 func (r *Registry) confirmNoTopic(ctx context.Context) error {
-	if hasLevel(r.o.Image()) {
+	if r.o.Image().Policy().PrivateMessages {
 		resp, err := r.askController(ctx, &private.SchemaIDsRequest{})
 		if err != nil {
 			return err

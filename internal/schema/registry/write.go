@@ -96,14 +96,11 @@ func (r *Registry) plan(ctx context.Context, s *state.State, access state.Access
 	return plan, err
 }
 
-// checkLevel enforces the first half of registry.R5.
-func checkLevel(img *metadata.Image) error {
-	if !img.Policy().FeatureLevels {
+// checkControllers enforces the first half of registry.R5.
+func checkControllers(img *metadata.Image) error {
+	if !img.Policy().OwnRecords {
 		return state.Errorf(state.NotPermitted, "The schema registry serves only reads while the cluster has Apache Kafka's "+
 			"controllers. Send changes to the previous registry until the takeover is complete.")
-	}
-	if err := img.RequireLevel(metadata.LevelSchemaRegistry, "changes of schemas"); err != nil {
-		return state.Errorf(state.NotPermitted, "The schema registry serves only reads: %v.", err)
 	}
 	return nil
 }
@@ -131,7 +128,7 @@ func (r *Registry) beforeChange(ctx context.Context, logEnd int64) error {
 // checkWritable returns an error if a record would be unsafe in the topic.
 func (r *Registry) checkWritable(ctx context.Context, end position) error {
 	img := r.o.Image()
-	if err := cmp.Or(checkLevel(img), checkNotMirrored(img)); err != nil {
+	if err := cmp.Or(checkControllers(img), checkNotMirrored(img)); err != nil {
 		return err
 	}
 	if r.expires(img) {
@@ -184,8 +181,7 @@ func (r *Registry) reserveIDs(ctx context.Context, plan *state.Plan) (int32, err
 
 // noteDeletedID tells the controller of an id before its last record goes, so that no import takes it unawares.
 func (r *Registry) noteDeletedID(ctx context.Context, plan *state.Plan) error {
-	img := r.o.Image()
-	if plan.DeletedID <= img.HighestDeletedSchemaID(plan.Context) || img.Feature(metadata.FeatureKbrokerVersion) < metadata.LevelSchemaValidation {
+	if plan.DeletedID <= r.o.Image().HighestDeletedSchemaID(plan.Context) {
 		return nil
 	}
 	_, err := r.askController(ctx, &private.SchemaIDsRequest{Context: metadata.DeletedSchemaIDs(plan.Context), Used: plan.DeletedID})
@@ -276,7 +272,7 @@ func (r *Registry) maintain(ctx context.Context) {
 func (r *Registry) secure(ctx context.Context, s *state.State) error {
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
-	if err := checkLevel(r.o.Image()); err != nil {
+	if err := checkControllers(r.o.Image()); err != nil {
 		return err
 	}
 	for name, id := range s.HighestIDs() {

@@ -42,7 +42,7 @@ func (t *Tokens) admit(listener string, id *sasl.Identity, origin oauth.Origin) 
 	err := origin.GroupsError
 	switch {
 	case slices.Contains(t.cfg.Node.ControllerListeners, listener):
-		// A controller's listener forwards nothing, and must admit the other nodes before it knows the feature level.
+		// A controller's listener forwards nothing, and must admit the other nodes before it has any metadata.
 	case err != nil:
 		err = t.admitUnreadableGroups(id, err)
 	default:
@@ -141,7 +141,7 @@ func (t *Tokens) Problems() (problems []model.Problem) {
 	isRecent := func(last *time.Time) bool { return last != nil && time.Since(*last) < loginNotice }
 	if isRecent(t.lastUnreadable.Load()) {
 		problems = append(problems, model.Problem{Code: "groups-claim-not-a-list", Warning: true, Check: "config", Message: fmt.Sprintf(
-			"within the last day, broker %d has admitted a token whose groups cannot be read; after kbroker feature upgrade, it refuses "+
+			"within the last day, broker %d has admitted a token whose groups cannot be read; after the takeover, it refuses "+
 				"such tokens; its log has the user and the remedy", t.cfg.Node.ID)})
 	}
 	if !isRecent(t.lastUnverified.Load()) {

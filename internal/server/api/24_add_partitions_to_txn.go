@@ -53,17 +53,13 @@ func (s *Service) addPartitionsToTxn(ctx context.Context, r *Request, q *kmsg.Ad
 // addPartitionsForBroker refuses the transactions that name an unknown partition and passes the others to the coordinator.
 func (s *Service) addPartitionsForBroker(ctx context.Context, q *kmsg.AddPartitionsToTxnRequest) *kmsg.AddPartitionsToTxnResponse {
 	img := s.Cluster.Image()
-	notAttempted := kerr.OperationNotAttempted
-	if img.MayHaveFirstRelease() {
-		notAttempted = kerr.CoordinatorNotAvailable // a broker of the first release would hand the other code to its producer
-	}
 	var refused []kmsg.AddPartitionsToTxnResponseTransaction
 	q.Transactions = slices.DeleteFunc(q.Transactions, func(txn kmsg.AddPartitionsToTxnRequestTransaction) (unknown bool) {
 		out := kmsg.AddPartitionsToTxnResponseTransaction{TransactionalID: txn.TransactionalID}
 		for _, t := range txn.Topics {
 			rt := kmsg.AddPartitionsToTxnResponseTransactionTopic{Topic: t.Topic}
 			for _, p := range t.Partitions {
-				rp := kmsg.AddPartitionsToTxnResponseTransactionTopicPartition{Partition: p, ErrorCode: notAttempted.Code}
+				rp := kmsg.AddPartitionsToTxnResponseTransactionTopicPartition{Partition: p, ErrorCode: kerr.OperationNotAttempted.Code}
 				if img.Partition(model.TopicPartition{Topic: t.Topic, Partition: p}) == nil {
 					rp.ErrorCode, unknown = kerr.UnknownTopicOrPartition.Code, true
 				}

@@ -46,16 +46,11 @@ func (s *Service) createDelegationToken(ctx context.Context, r *Request, q *kmsg
 }
 
 // checkTokenRequest guards all four token APIs. A token must not be able to create or prolong tokens: it would never end.
-// The level is checked before forwarding because a controller of level 0 may not know these APIs.
 func (s *Service) checkTokenRequest(r *Request) error {
 	switch {
 	case r.Peer.ByToken || r.Peer.Principal.IsAnonymous():
 		return kerr.DelegationTokenRequestNotAllowed
 	case s.Cluster.Config().DelegationTokenSecret() == "":
-		return kerr.DelegationTokenAuthDisabled
-	}
-	if err := s.requireSecurityLevel("delegation tokens"); err != nil {
-		s.limitedLog.Warn("refused a request for delegation tokens", zap.Error(err)) // the answers have no field for a message
 		return kerr.DelegationTokenAuthDisabled
 	}
 	return nil

@@ -29,7 +29,7 @@ func (s *Service) alterClientQuotas(ctx context.Context, r *Request, q *kmsg.Alt
 			resp.Entries = append(resp.Entries, out)
 		}
 	}
-	if err := s.checkSecurityChange(r, kmsg.ACLOperationAlterConfigs, "Client quotas"); err != nil {
+	if err := s.requireCluster(r, kmsg.ACLOperationAlterConfigs); err != nil {
 		refuse(err, q.Entries...)
 		return resp
 	}

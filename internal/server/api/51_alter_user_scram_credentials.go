@@ -24,7 +24,7 @@ func alterUserSCRAMCredentialsAPI() API {
 }
 
 func (s *Service) alterUserSCRAMCredentials(ctx context.Context, r *Request, q *kmsg.AlterUserSCRAMCredentialsRequest) *kmsg.AlterUserSCRAMCredentialsResponse {
-	refusal := cmp.Or(s.checkSecurityChange(r, kmsg.ACLOperationAlter, "SCRAM credentials"), s.checkLockout(r, q))
+	refusal := cmp.Or(s.requireCluster(r, kmsg.ACLOperationAlter), s.checkLockout(r, q))
 	resp, err := forwardUnless[*kmsg.AlterUserSCRAMCredentialsResponse](ctx, s, r, q, refusal)
 	if err == nil {
 		return resp

@@ -17,7 +17,7 @@ func describeProducersAPI() API {
 	return API{Key: 61, Min: 0, Max: 0, serve: answer((*Service).describeProducers)}
 }
 
-func (s *Service) describeProducers(ctx context.Context, r *Request, q *kmsg.DescribeProducersRequest) *kmsg.DescribeProducersResponse {
+func (s *Service) describeProducers(_ context.Context, r *Request, q *kmsg.DescribeProducersRequest) *kmsg.DescribeProducersResponse {
 	resp := kmsg.NewPtrDescribeProducersResponse()
 	source := s.Data.DescribeProducers
 	id, fromCoordinator := private.AskedProducer(q)
@@ -44,23 +44,9 @@ func (s *Service) describeProducers(ctx context.Context, r *Request, q *kmsg.Des
 				return describe(refused)
 			}, describe))
 		}
-		if fromCoordinator && qt.Topic == model.GroupMetadataTopic {
-			s.addPendingTopics(ctx, rt.Partitions, id)
-		}
 		resp.Topics = append(resp.Topics, rt)
 	}
 	return resp
-}
-
-// addPendingTopics tells a transaction coordinator whose offsets a transaction commits. A partition without the tag counts as unknown.
-func (s *Service) addPendingTopics(ctx context.Context, partitions []kmsg.DescribeProducersResponseTopicPartition, producerID int64) {
-	for i := range partitions {
-		if p := &partitions[i]; p.ErrorCode == 0 {
-			if topics, err := s.Groups.PendingTopics(ctx, p.Partition, producerID); err == nil {
-				private.SetPendingTopics(p, topics)
-			}
-		}
-	}
 }
 
 func producersOf(source func(model.TopicPartition) ([]partition.ProducerState, error), tp model.TopicPartition, err error,

@@ -18,7 +18,7 @@ func unregisterControllerAPI() API {
 }
 
 func (s *Service) unregisterController(ctx context.Context, r *Request, q *kmsg.UnregisterControllerRequest) *kmsg.UnregisterControllerResponse {
-	refusal := s.checkSecurityChange(r, kmsg.ACLOperationAlter, "requests to unregister controllers")
+	refusal := s.requireCluster(r, kmsg.ACLOperationAlter)
 	resp, err := forwardUnless[*kmsg.UnregisterControllerResponse](ctx, s, r, q, refusal)
 	if err != nil {
 		return &kmsg.UnregisterControllerResponse{ErrorCode: protocol.CodeOf(err), ErrorMessage: protocol.MessageOf(err)}

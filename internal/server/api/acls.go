@@ -49,5 +49,5 @@ func forwardACLChange[R kmsg.Response](ctx context.Context, s *Service, r *Reque
 	if !s.Authorizer.Enabled() {
 		return resp, kafkaError(kerr.SecurityDisabled, "No Authorizer is configured.")
 	}
-	return forwardUnless[R](ctx, s, r, r.Body, s.checkSecurityChange(r, kmsg.ACLOperationAlter, "ACLs"))
+	return forwardUnless[R](ctx, s, r, r.Body, s.requireCluster(r, kmsg.ACLOperationAlter))
 }

@@ -160,7 +160,6 @@ type Groups interface {
 	Leave(ctx context.Context, c Caller, req *kmsg.LeaveGroupRequest) *kmsg.LeaveGroupResponse
 	OffsetCommit(ctx context.Context, c Caller, req *kmsg.OffsetCommitRequest) *kmsg.OffsetCommitResponse
 	TxnOffsetCommit(ctx context.Context, c Caller, req *kmsg.TxnOffsetCommitRequest) *kmsg.TxnOffsetCommitResponse
-	PendingTopics(ctx context.Context, partition int32, producerID int64) ([]string, error)
 	OffsetFetch(ctx context.Context, c Caller, req *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchResponse
 	OffsetDelete(ctx context.Context, c Caller, req *kmsg.OffsetDeleteRequest) *kmsg.OffsetDeleteResponse
 	DescribeGroups(ctx context.Context, c Caller, req *kmsg.DescribeGroupsRequest) *kmsg.DescribeGroupsResponse

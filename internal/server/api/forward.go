@@ -51,14 +51,10 @@ func forwardUnless[R kmsg.Response](ctx context.Context, s *Service, r *Request,
 	return forward[R](ctx, s, r, q)
 }
 
-// checkSecurityChange returns an error unless the caller has a right on the cluster and the cluster can store what, which is a
-// plural. The controller checks the level too, but one of the first release does not know these APIs and gives no reason.
-func (s *Service) checkSecurityChange(r *Request, op kmsg.ACLOperation, what string) error {
+// requireCluster returns an error unless the caller has a right on the cluster.
+func (s *Service) requireCluster(r *Request, op kmsg.ACLOperation) error {
 	if !s.mayCluster(r, op) {
 		return kerr.ClusterAuthorizationFailed
-	}
-	if err := s.requireSecurityLevel(what); err != nil {
-		return kafkaError(kerr.UnsupportedVersion, "%v", err)
 	}
 	return nil
 }

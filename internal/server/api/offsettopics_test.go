@@ -52,5 +52,3 @@ func (f fakeGroups) OffsetFetch(_ context.Context, c Caller, q *kmsg.OffsetFetch
 	}
 	return resp
 }
-
-func (fakeGroups) PendingTopics(context.Context, int32, int64) ([]string, error) { return nil, nil }

@@ -22,7 +22,7 @@ func (s *Service) demoteBroker(ctx context.Context, r *Request, q *private.Demot
 	var refusal error
 	if !s.mayCluster(r, kmsg.ACLOperationAlter) {
 		refusal = kerr.ClusterAuthorizationFailed
-	} else if err := s.Cluster.Image().RequireDemotions(); err != nil { // An older controller would give no reason.
+	} else if err := s.Cluster.Image().RequireDemotions(); err != nil { // Apache Kafka's controller would give no reason.
 		refusal = kafkaError(kerr.UnsupportedVersion, "%v", err)
 	}
 	resp, err := forwardUnless[*private.DemoteBrokerResponse](ctx, s, r, q, refusal)

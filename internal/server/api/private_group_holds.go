@@ -50,7 +50,7 @@ func (s *Service) checkOwnKey(key string, value *string) (err error) {
 	if strings.HasPrefix(key, "confluent.") {
 		return nil // The controllers of Confluent Platform know these, so the controller decides.
 	}
-	if img := s.Cluster.Image(); !img.Policy().FeatureLevels {
+	if img := s.Cluster.Image(); !img.Policy().OwnRecords {
 		err = img.CheckConfigLevel(key)
 	} else if value != nil && (key == metadata.HeldGroupsKey || key == metadata.ResetClientsKey || key == metadata.IgnoredReadersKey) {
 		_, err = s.Cluster.Config().StoredTopic(map[string]string{key: *value})

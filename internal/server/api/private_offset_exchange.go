@@ -30,9 +30,6 @@ func (s *Service) checkBrokerListener(r *Request) bool {
 	if listener == s.Cluster.Config().Node.InterBroker {
 		return true
 	}
-	if img.MayHaveFirstRelease() {
-		return true // the first release registers its listeners in any order
-	}
 	for b := range img.Brokers() {
 		if len(b.Listeners) > 0 && b.Listeners[0].Name == listener && img.Policy().PrivateMessagesWith(b.ID) {
 			return true

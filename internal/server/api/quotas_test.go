@@ -62,7 +62,6 @@ func TestServeWithoutQuotasDoesNotAllocate(t *testing.T) {
 
 func TestQuotaOfUnresolvableHostCanOnlyBeRemoved(t *testing.T) {
 	w := newQuotaWorld(t)
-	w.apply(t, &metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelSecurity})
 	entry := kmsg.AlterClientQuotasRequestEntry{
 		Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: "ip", Name: text("gone.invalid")}},
 		Ops:    []kmsg.AlterClientQuotasRequestEntryOp{{Key: "connection_creation_rate", Value: 1}},

@@ -6,16 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/base/peer"
-	"github.com/kbroker/kbroker/internal/metadata"
 )
-
-// requireSecurityLevel returns an error unless the controllers can store what, which is a plural. Apache Kafka's always can.
-func (s *Service) requireSecurityLevel(what string) error {
-	if img := s.Cluster.Image(); img.Policy().FeatureLevels {
-		return img.RequireLevel(metadata.LevelSecurity, what)
-	}
-	return nil
-}
 
 // answeredLocally are the APIs of both kinds of listeners that a broker does not forward.
 var answeredLocally = []kmsg.Key{

@@ -173,7 +173,7 @@ func TestSnapshotOfAnAdoptedImageEqualsKafkas(t *testing.T) {
 		img, err := Adopt(s.Image())
 		require.NoError(t, err)
 		require.False(t, img.UnderKRaft())
-		require.NoError(t, img.RequireLevel(metadata.LevelSecurity, "ACLs"))
+		require.NoError(t, img.RequireLevel(metadata.OldestServedLevel, "ACLs"))
 		require.Equal(t, g.at.EndOffset, img.NextBrokerEpoch())
 		require.Equal(t, essence(t, g.snapshot), essence(t, Snapshot(img, SnapshotOptions{Voters: s.Voters()})))
 	}

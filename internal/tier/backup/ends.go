@@ -83,10 +83,6 @@ func (e *Ends) complete(img *metadata.Image) bool {
 	return true
 }
 
-func savesEnds(img *metadata.Image) bool {
-	return img.Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelTierLineage
-}
-
 // answers is what the leaders have said, by tier and partition.
 type answers map[model.PartitionID]tierapi.PartitionEnds
 
@@ -121,11 +117,7 @@ func (w *Writer) askLeaders(ctx context.Context, img *metadata.Image) answers {
 	return all
 }
 
-// takeEnds returns nil below the feature level.
 func (w *Writer) takeEnds(ctx context.Context) *Ends {
-	if !savesEnds(w.o.Image()) {
-		return nil
-	}
 	e := &Ends{Time: time.Now().UnixMilli(), ByTier: map[model.UUID][]int64{}}
 	all := w.askLeaders(ctx, w.o.Image())
 	for t := range w.o.Image().AllTopics() {

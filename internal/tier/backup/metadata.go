@@ -37,7 +37,7 @@ type Topic struct {
 	Partitions        int32
 	ReplicationFactor int16
 	Configs           map[string]string
-	// Uploaded says of each partition whether it has had an object. It is empty before metadata.LevelTierLineage.
+	// Uploaded says of each partition whether it has had an object. It is empty in a backup of release 0.3.0.
 	Uploaded []bool
 }
 

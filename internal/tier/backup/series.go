@@ -53,7 +53,7 @@ type Copy struct {
 	// MetadataOffset is how far the writer had read that cluster's metadata log.
 	MetadataOffset int64
 	Content        []byte
-	// Ends is nil in a copy of metadata, and before metadata.LevelTierLineage.
+	// Ends is nil in a copy of metadata, and in one of release 0.3.0.
 	Ends *Ends
 }
 

@@ -270,10 +270,7 @@ func (w *Writer) metadataTasks(ctx context.Context, img *metadata.Image) []task 
 		return nil
 	}
 	cfg, deleted := w.o.Config(), w.DeletedTopics()
-	var leaders answers
-	if savesEnds(img) {
-		leaders = w.askLeaders(ctx, img)
-	}
+	leaders := w.askLeaders(ctx, img)
 	content := func(ctx context.Context, previous Copy) ([]byte, error) {
 		if w.o.BeforeMetadata != nil {
 			if err := w.o.BeforeMetadata(ctx); err != nil {
@@ -294,9 +291,7 @@ func (w *Writer) metadataTasks(ctx context.Context, img *metadata.Image) []task 
 		if err := m.addCredentials(img, cfg.BackupSecret()); err != nil {
 			return nil, err
 		}
-		if savesEnds(img) {
-			m.noteUploads(leaders, earlier.Topics)
-		}
+		m.noteUploads(leaders, earlier.Topics)
 		return flex.Append(nil, m.layout), nil
 	}
 	w.mu.Lock()

@@ -51,7 +51,7 @@ func confirm(ctx context.Context, store objectstore.Store, owner model.UUID, d *
 	return store.Delete(ctx, keys)
 }
 
-// confirmWithoutNotes looks for the traces of a restore below metadata.LevelTierAccess, which writes no note.
+// confirmWithoutNotes looks for the traces of a restore at kbroker.version 3, which has written no note.
 func confirmWithoutNotes(ctx context.Context, store objectstore.Store, owner model.UUID, d *metadata.TierDeletion) error {
 	partitions := make([]int32, d.Partitions)
 	for i := range partitions {

@@ -39,7 +39,7 @@ type situation struct {
 }
 
 func situationOf(img *metadata.Image) situation {
-	return situation{img.TierStore(), img.Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelTieredStorage}
+	return situation{img.TierStore(), img.Policy().OwnRecords}
 }
 
 // Run checks the store until ctx ends: at first, when the metadata name another one, and while requests fail. A store
@@ -115,11 +115,8 @@ func (c *checker) check(ctx context.Context, img *metadata.Image, s state) state
 }
 
 func (c *checker) open(ctx context.Context, img *metadata.Image) (err error) {
-	if !img.Policy().FeatureLevels {
+	if !img.Policy().OwnRecords {
 		return fmt.Errorf("%w: the controllers are still those of Apache Kafka", errTooEarly)
-	}
-	if err := img.RequireLevel(metadata.LevelTieredStorage, "tiered topics"); err != nil {
-		return fmt.Errorf("%w: %w", errTooEarly, err)
 	}
 	if c.store != nil {
 		return nil

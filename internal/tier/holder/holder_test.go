@@ -30,11 +30,11 @@ type rig struct {
 	holders []*Holder
 }
 
-func inRig(t *testing.T, level int16, test func(r *rig)) {
+func inRig(t *testing.T, test func(r *rig)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &rig{T: t}
 		r.image.Store(metadata.Empty())
-		r.apply(&metadata.ClusterRecord{ClusterID: "c"}, &metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: level})
+		r.apply(&metadata.ClusterRecord{ClusterID: "c"})
 		test(r)
 	})
 }
@@ -111,7 +111,7 @@ func (r *rig) requireNotYet(h *Holder) {
 }
 
 func TestBrokersAgreeOnOneMarkAndThenLeaveTheStoreAlone(t *testing.T) {
-	inRig(t, metadata.LevelTieredStorage, func(r *rig) {
+	inRig(t, func(r *rig) {
 		store := memstore.New()
 		first, second := r.start("file:///tier", store, nil), r.start("file:///tier", store, nil)
 		r.requireNotYet(first)
@@ -131,14 +131,19 @@ func TestBrokersAgreeOnOneMarkAndThenLeaveTheStoreAlone(t *testing.T) {
 	})
 }
 
-func TestStoreIsNotTouchedBelowItsLevel(t *testing.T) {
-	inRig(t, metadata.LevelTieredStorage-1, func(r *rig) {
+func TestStoreIsNotTouchedUnderKafkasControllers(t *testing.T) {
+	inRig(t, func(r *rig) {
+		own := r.image.Load()
+		kafka := metadata.NewBuilder(own)
+		kafka.SetUnderKRaft()
+		r.image.Store(kafka.Peek())
 		store := memstore.New()
 		h := r.start("file:///tier", store, nil)
-		require.Contains(r, r.whyUnusable(h), "kbroker feature upgrade")
+		require.Contains(r, r.whyUnusable(h), "still those of Apache Kafka")
 		require.True(r, h.Problems()[0].Warning)
 		require.Zero(r, store.Counts())
-		r.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelTieredStorage})
+		r.image.Store(own)
+		r.apply()
 		r.accept(h)
 	})
 }
@@ -148,7 +153,7 @@ func TestFirstStoreIsRefusedUntilItWorks(t *testing.T) {
 		"ignores conditional writes": {IgnoreCondition: true}, "Give the broker credentials": {Err: objectstore.ErrDenied},
 		"Create the bucket": {Err: objectstore.ErrNoBucket}, "no progress for 30s": {Stuck: true},
 	} {
-		inRig(t, metadata.LevelTieredStorage, func(r *rig) {
+		inRig(t, func(r *rig) {
 			store := memstore.New()
 			store.SetHook(func(memstore.Request) memstore.Fault { return fault })
 			h := r.start("file:///tier", store, nil)
@@ -165,7 +170,7 @@ func TestFirstStoreIsRefusedUntilItWorks(t *testing.T) {
 }
 
 func TestOutageIsReportedUntilItEnds(t *testing.T) {
-	inRig(t, metadata.LevelTieredStorage, func(r *rig) {
+	inRig(t, func(r *rig) {
 		store := memstore.New()
 		h := r.start("file:///tier", store, nil)
 		r.accept(h)
@@ -189,7 +194,7 @@ func TestOutageIsReportedUntilItEnds(t *testing.T) {
 }
 
 func TestStoreThatRefusesWritesIsStillRead(t *testing.T) {
-	inRig(t, metadata.LevelTieredStorage, func(r *rig) {
+	inRig(t, func(r *rig) {
 		store := memstore.New()
 		first := r.start("file:///tier", store, nil)
 		r.accept(first)
@@ -203,7 +208,7 @@ func TestStoreThatRefusesWritesIsStillRead(t *testing.T) {
 }
 
 func TestEmptiedStoreIsNotAStoreWithoutData(t *testing.T) {
-	inRig(t, metadata.LevelTieredStorage, func(r *rig) {
+	inRig(t, func(r *rig) {
 		store := memstore.New()
 		h := r.start("file:///tier", store, nil)
 		r.accept(h)
@@ -217,7 +222,7 @@ func TestEmptiedStoreIsNotAStoreWithoutData(t *testing.T) {
 }
 
 func TestEmptyMountPointIsRefusedUntilItIsMounted(t *testing.T) {
-	inRig(t, metadata.LevelTieredStorage, func(r *rig) {
+	inRig(t, func(r *rig) {
 		shared, own := memfs.New(), memfs.New()
 		first := r.start("file:///tier", nil, shared)
 		require.Contains(r, first.Report().Refusal, "there is no directory /tier")
@@ -243,7 +248,7 @@ func TestEmptyMountPointIsRefusedUntilItIsMounted(t *testing.T) {
 }
 
 func TestOtherStoreIsProposedOnlyWithoutTieredTopics(t *testing.T) {
-	inRig(t, metadata.LevelTieredStorage, func(r *rig) {
+	inRig(t, func(r *rig) {
 		r.accept(r.start("file:///first", memstore.New(), nil))
 		require.Empty(r, MissingStore(r.image.Load(), 3))
 		r.tierATopic()
@@ -260,7 +265,7 @@ func TestOtherStoreIsProposedOnlyWithoutTieredTopics(t *testing.T) {
 }
 
 func TestLostMarkIsWrittenAgainAlthoughListingsBeginEmpty(t *testing.T) {
-	inRig(t, metadata.LevelTieredStorage, func(r *rig) {
+	inRig(t, func(r *rig) {
 		store := memstore.New()
 		h := r.start("file:///tier", store, nil)
 		r.accept(h)

@@ -69,7 +69,7 @@ func (h *Holder) RunSignals(ctx context.Context, notified func()) {
 func (h *Holder) writesPulse(img *metadata.Image) bool {
 	for b := range img.Brokers() {
 		if b.Eligible() {
-			return b.ID == h.o.Config.Node.ID && img.Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelTierAccess
+			return b.ID == h.o.Config.Node.ID
 		}
 	}
 	return false
@@ -82,7 +82,7 @@ func Notify(ctx context.Context, s objectstore.Store, owner model.UUID) error {
 }
 
 // SignOfLife watches another cluster, and returns the key of an object that it has written meanwhile, or an empty string. A cluster
-// below metadata.LevelTierAccess has no pulse, so only its backup and the manifests with the given keys can show it.
+// at kbroker.version 3 has no pulse, so only its backup and the manifests with the given keys can show it.
 func SignOfLife(ctx context.Context, s objectstore.Store, cfg *config.Tier, owner model.UUID, manifests []string) (string, error) {
 	var last pulse
 	content, _, err := objectstore.ReadAll(ctx, s, PulseKey(owner), maxPulseBytes)

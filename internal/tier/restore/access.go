@@ -159,9 +159,6 @@ func (s *Service) requireCopyStopped(ctx context.Context, img *metadata.Image, c
 }
 
 func (s *Service) setAccess(ctx context.Context, r *metadata.TierAccessRecord, dryRun bool) error {
-	if err := s.o.Image().RequireLevel(metadata.LevelTierAccess, "read-only restores"); err != nil {
-		return refuse("%v", err)
-	}
 	return Propose(ctx, s.o.Controller, r, dryRun)
 }
 

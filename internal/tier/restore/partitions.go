@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/tier/bucket"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
 	"github.com/kbroker/kbroker/internal/tier/object"
@@ -222,11 +221,8 @@ func (j *job) closeHoles(ctx context.Context, p *partition) error {
 	}
 	next := p.Clone()
 	for _, hole := range p.holes {
-		name := func(base int64) (id manifest.ID, lineage *object.Lineage, _ error) {
-			if j.o.Image().Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelTierLineage {
-				lineage = object.LineageOf(p.Manifest, base)
-			}
-			return p.newID(base, p.Claim.Number), lineage, nil
+		name := func(base int64) (manifest.ID, *object.Lineage, error) {
+			return p.newID(base, p.Claim.Number), object.LineageOf(p.Manifest, base), nil
 		}
 		rest, err := rebuild.Salvage(ctx, j.store, next, &hole, hole.End, rebuild.Copies{}, name)
 		if err != nil {

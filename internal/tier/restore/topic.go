@@ -135,9 +135,7 @@ func (j *job) deletedHereError(partitions []*partition) error {
 
 // commitTopic creates the topic. If that cancels a deletion, the store learns it first (erase.E5).
 func (j *job) commitTopic(ctx context.Context, req *private.RestoreMetadataRequest) error {
-	img := j.o.Image()
-	d := img.TierDeletion(req.Topic.TierID)
-	if d != nil && d.Phase == metadata.TierKept && img.Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelTierAccess {
+	if d := j.o.Image().TierDeletion(req.Topic.TierID); d != nil && d.Phase == metadata.TierKept {
 		if err := erase.Cancel(ctx, j.store, j.owner, d); err != nil {
 			return err
 		}

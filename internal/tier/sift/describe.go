@@ -41,7 +41,7 @@ type describer struct {
 }
 
 func (d *describer) begin(summarize bool) {
-	d.notes, d.last, d.summarizing = notes{}, cleaner.Kept{}, summarize && d.s.Summaries
+	d.notes, d.last, d.summarizing = notes{}, cleaner.Kept{}, summarize
 	if d.summarizing {
 		d.content.Reset()
 		d.summary.Reset(&d.content)

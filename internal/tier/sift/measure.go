@@ -56,7 +56,7 @@ func (s *sift) measure(ctx context.Context) (sources []source, err error) {
 // askSummary returns the notes of an object that the sift leaves as it is, or errMayChange (sift.F7).
 func (s *sift) askSummary(ctx context.Context, o *manifest.Object) (n notes, err error) {
 	store, err := s.tier.Store()
-	if err != nil || !s.Summaries || !s.start.MayHaveSummary(o) || o.Base < s.start.LogStart {
+	if err != nil || !s.start.MayHaveSummary(o) || o.Base < s.start.LogStart {
 		return n, errMayChange
 	}
 	summary, err := bucket.OpenSummary(ctx, store, s.tier.ID(), o)

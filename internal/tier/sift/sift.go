@@ -59,8 +59,6 @@ type Options struct {
 	// MapBytes and LoadFactor bound the map of keys. If it becomes full, the sift ends below UpTo.
 	MapBytes   int64
 	LoadFactor float64
-	// Summaries is set if the cluster's feature level allows key summaries and rules.Compaction.DataEnd.
-	Summaries bool
 	// ObjectBytes is the size at which a new object is closed. If it is 0, it follows from the size of the tier.
 	ObjectBytes int64
 	Throttle    Throttle
@@ -209,9 +207,7 @@ func (s *sift) finish(m *manifest.Manifest) error {
 			}
 		}
 		m.Compaction = m.Compaction.Sifted(s.end, s.Delays, time.Now())
-		if s.Summaries {
-			m.Compaction.DataEnd = s.dataEnd
-		}
+		m.Compaction.DataEnd = s.dataEnd
 	}
 	m.Compaction.Tombstones, m.Compaction.Markers = s.tombstones.result(), s.markers.result()
 	return nil

@@ -286,7 +286,7 @@ func amplification(t testing.TB, key func() uint64, objects, batches int) (ratio
 		uploaded += l.upload(math.MaxInt)
 		before := l.store.Counts().BytesPut
 		if a := Assess(l.Current(), &l.config, time.Now()); a.Due(&l.config) {
-			o := l.summarizing()
+			o := l.options()
 			o.ObjectBytes = 4 * l.stored.Objects[len(l.stored.Objects)-1].DataBytes
 			l.sift(o)
 			l.remove(l.stored.End, 0)

@@ -26,12 +26,6 @@ import (
 // ballast is a value that makes its object worth a summary.
 var ballast = "=" + strings.Repeat("x", manifest.MinSummarizedBytes)
 
-func (l *lab) summarizing() Options {
-	o := l.options()
-	o.Summaries = true
-	return o
-}
-
 func (l *lab) summaries() []string {
 	return slices.DeleteFunc(l.store.Keys(manifest.Prefix(l.ID())), func(key string) bool {
 		_, is := manifest.ParseSummaryName(path.Base(key))
@@ -108,9 +102,12 @@ func TestSkippingLeavesTheSameRecordsAsReadingEverything(t *testing.T) {
 				limits.MarkersBelow += r.Int64N((clean-limits.MarkersBelow)/2 + 1)
 				limits.TombstonesBelow += r.Int64N((clean-limits.TombstonesBelow)/2 + 1)
 				o := l.options()
-				o.Summaries, o.Limits, o.ObjectBytes, o.MapBytes = skipping, limits, 70_000+r.Int64N(80_000), 300+r.Int64N(500)
+				o.Limits, o.ObjectBytes, o.MapBytes = limits, 70_000+r.Int64N(80_000), 300+r.Int64N(500)
 				o.UpTo = []int64{0, r.Int64N(l.stored.End + 1), l.stored.End, l.stored.End, l.stored.End}[r.IntN(5)]
 				l.spoilSummary(faults)
+				if !skipping {
+					require.NoError(t, l.store.Delete(t.Context(), l.summaries()))
+				}
 				l.store.SetHook(func(req memstore.Request) (f memstore.Fault) {
 					if _, is := manifest.ParseSummaryName(path.Base(req.Key)); is && faults.IntN(30) == 0 {
 						f.Err = objectstore.ErrUnavailable
@@ -124,7 +121,6 @@ func TestSkippingLeavesTheSameRecordsAsReadingEverything(t *testing.T) {
 			}
 			l.check()
 			require.Empty(t, l.damaged, "a bad summary says nothing about its object")
-			require.Equal(t, skipping, len(l.summaries()) > 0)
 		}
 		require.Equal(t, outlines[0], outlines[1], "seed %d", seed)
 	}
@@ -144,11 +140,11 @@ func TestDeletingOneKeyCostsOneObject(t *testing.T) {
 			l.history = nil
 		}
 	}
-	l.sift(l.summarizing())
+	l.sift(l.options())
 	require.Len(t, l.summaries(), 25)
 	l.write("50000", "next=1")
 
-	before, o := l.store.Counts(), l.summarizing()
+	before, o := l.store.Counts(), l.options()
 	l.sift(o)
 	o.Limits.TombstonesBelow = l.stored.End
 	l.sift(o)
@@ -170,7 +166,7 @@ func TestAMissingSummaryIsRebuiltWithoutRewritingItsObject(t *testing.T) {
 	first := l.stored.Objects[0]
 	for _, skipped := range []bool{false, true} {
 		l.write("c=1")
-		assert.Equal(t, skipped, l.sift(l.summarizing()).BytesRead < first.DataBytes)
+		assert.Equal(t, skipped, l.sift(l.options()).BytesRead < first.DataBytes)
 	}
 	require.Equal(t, first, l.stored.Objects[0])
 	summary, err := bucket.OpenSummary(t.Context(), l.store, l.ID(), &first)
@@ -185,11 +181,11 @@ func TestAMissingSummaryIsRebuiltWithoutRewritingItsObject(t *testing.T) {
 func TestTheManifestKnowsTheLastRecordBeforeAnAbortedTail(t *testing.T) {
 	l := newLab(t)
 	l.write("a"+ballast, "b", "c", "d")
-	l.sift(l.summarizing())
+	l.sift(l.options())
 	l.put(1, "e=aborted")
 	l.endTransaction(1, false)
 	l.upload(math.MaxInt)
-	assert.Less(t, l.sift(l.summarizing()).BytesRead, int64(len(ballast)))
+	assert.Less(t, l.sift(l.options()).BytesRead, int64(len(ballast)))
 	stored, err := bucket.Load(t.Context(), l.store, l.ID(), nil)
 	require.NoError(t, err)
 	c := stored.Compaction

@@ -66,17 +66,14 @@ type Standing struct {
 	// Rebuilt is set if the manifest is lost, damaged or outdated, so that the objects decide. Holes counts the ranges that none has.
 	Rebuilt bool `json:"rebuilt,omitempty"`
 	Holes   int  `json:"holes,omitempty"`
-	// Conflict says where the two differ, if they do. The other two then say why KeepLog or KeepTier is impossible, if it is.
-	Conflict       string `json:"conflict,omitempty"`
-	LogCannotStay  string `json:"logCannotStay,omitempty"`
-	TierCannotStay string `json:"tierCannotStay,omitempty"`
+	// Conflict says where the two differ, if they do. LogCannotStay then says why KeepLog is impossible, if it is.
+	Conflict      string `json:"conflict,omitempty"`
+	LogCannotStay string `json:"logCannotStay,omitempty"`
 }
 
 // Refusal returns an error if the partition cannot be taken over with that choice. It names it as the command line does.
 func (s *Standing) Refusal(keep Keep) error {
 	switch {
-	case keep == KeepTier && s.TierCannotStay != "":
-		return fmt.Errorf("%s. --keep tier is impossible, because %s", s.Conflict, s.TierCannotStay)
 	case s.Conflict == "", keep == KeepTier, keep == KeepLog && s.LogCannotStay == "":
 		return nil
 	case s.LogCannotStay != "":

@@ -19,7 +19,6 @@ import (
 	kgooauth "github.com/twmb/franz-go/pkg/sasl/oauth"
 
 	"github.com/kbroker/kbroker/config"
-	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/security/auth/oauth"
 	"github.com/kbroker/kbroker/test/internal/harness"
 )
@@ -33,20 +32,43 @@ const (
 // staff may do everything with topics, unless they are temps.
 type groupCluster struct{ *harness.Cluster }
 
+func groupSettings() []string {
+	return harness.SASLSettings(
+		"sasl.enabled.mechanisms=PLAIN,OAUTHBEARER", "listener.name.plaintext.sasl.oauthbearer.groups.claim.name=groups",
+		"listener.name.plaintext.oauthbearer.sasl.jaas.config="+unsignedJAAS+"unsecuredValidatorPrincipalClaimName=email;",
+		"sasl.oauthbearer.fallback.sub.claim.name=sub", "authorizer.class.name="+config.StandardAuthorizer, "super.users=User:admin;User:ANONYMOUS",
+		"delegation.token.secret.key=k", "offsets.topic.replication.factor=2", "schema.registry.topic.replication.factor=2",
+		harness.WithRegistry, "schema.registry.auth.listener.name=PLAINTEXT")
+}
+
 func withGroupCluster(t *testing.T, test func(c groupCluster)) {
 	synctest.Test(t, func(t *testing.T) {
-		c := groupCluster{harness.NewCluster(t, []string{harness.ControllerOnly, harness.BrokerOnly, harness.BrokerOnly}, harness.SASLSettings(
-			"sasl.enabled.mechanisms=PLAIN,OAUTHBEARER", "listener.name.plaintext.sasl.oauthbearer.groups.claim.name=groups",
-			"listener.name.plaintext.oauthbearer.sasl.jaas.config="+unsignedJAAS+"unsecuredValidatorPrincipalClaimName=email;",
-			"sasl.oauthbearer.fallback.sub.claim.name=sub", "authorizer.class.name="+config.StandardAuthorizer, "super.users=User:admin;User:ANONYMOUS",
-			"delegation.token.secret.key=k", "offsets.topic.replication.factor=2", "schema.registry.topic.replication.factor=2",
-			harness.WithRegistry, "schema.registry.auth.listener.name=PLAINTEXT")...)}
+		c := groupCluster{harness.NewCluster(t, []string{harness.ControllerOnly, harness.BrokerOnly, harness.BrokerOnly}, groupSettings()...)}
 		defer c.Close()
-		acls := c.file(`acls: [{principal: "Group:staff", topic: "*", operations: [all]}]`)
-		require.NotContains(c, c.ExpectCommand(0, "apply -f "+acls+c.as("admin", "ops")), "warning")
-		require.NotContains(c, c.ExpectCommand(0, "acl create --deny-principal Group:temps --topic * --operation all"+c.as("admin", "ops")), "warning")
+		require.NotContains(c, c.createACLs(), "warning")
 		test(c)
 	})
+}
+
+// withGroupsUnderKafka is withGroupCluster during a takeover. handOver completes that.
+func withGroupsUnderKafka(t *testing.T, test func(c groupCluster, handOver func())) {
+	harness.WithHandover(t, []string{harness.Combined, harness.BrokerOnly}, func(_ *testing.T, kafka *harness.HandoverCluster) {
+		c := groupCluster{kafka.Cluster}
+		require.Contains(c, c.createACLs(), "match nobody yet")
+		test(c, func() {
+			c.ExpectCommand(0, "takeover controllers --no-wait"+c.as("admin", "ops"))
+			kafka.StopKafka(1)
+			c.ExpectCommand(0, "takeover controllers"+c.as("admin", "ops"), "done: every controller runs kbroker")
+			time.Sleep(time.Second)
+		})
+	}, groupSettings()...)
+}
+
+// createACLs returns what the commands have printed.
+func (c groupCluster) createACLs() string {
+	acls := c.file(`acls: [{principal: "Group:staff", topic: "*", operations: [all]}]`)
+	return c.ExpectCommand(0, "apply -f "+acls+c.as("admin", "ops")) +
+		c.ExpectCommand(0, "acl create --deny-principal Group:temps --topic * --operation all"+c.as("admin", "ops"))
 }
 
 func (c groupCluster) file(text string) string {
@@ -152,16 +174,8 @@ func TestLeavingAGroupEndsAccessOnAnOpenConnection(t *testing.T) {
 	})
 }
 
-func (c groupCluster) returnToLevelWithoutGroups() {
-	c.Nodes[1].Node.Parts().Quorum.Propose(c.Context(), []metadata.Record{
-		&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelGroupACLs - 1},
-	})
-	time.Sleep(time.Second)
-}
-
-func TestLoginsWithGroupsWaitForTheirFeatureLevel(t *testing.T) {
-	withGroupCluster(t, func(c groupCluster) {
-		c.returnToLevelWithoutGroups()
+func TestLoginsWithGroupsWaitForTheEndOfATakeover(t *testing.T) {
+	withGroupsUnderKafka(t, func(c groupCluster, handOver func()) {
 		_, err := c.ask(memberToken("temps"), kmsg.NewPtrMetadataRequest())
 		require.Error(c, err)
 		_, err = c.ask(memberToken(), kmsg.NewPtrMetadataRequest())
@@ -169,8 +183,8 @@ func TestLoginsWithGroupsWaitForTheirFeatureLevel(t *testing.T) {
 		admin := c.as("admin", "ops")
 		c.ExpectCommand(3, "acl check --topic pay --producer"+c.as("eve", "staff"), "User:eve without groups")
 		c.ExpectCommand(0, "health --json"+admin, "group-logins-refused")
-		c.ExpectCommand(0, "apply -f "+c.file(`acls: [{principal: "Group:a", topic: a, operations: [read]}]`)+admin, "match nobody yet", "broker 2, broker 3")
-		c.ExpectCommand(0, "feature upgrade"+admin)
+		c.ExpectCommand(0, "apply -f "+c.file(`acls: [{principal: "Group:a", topic: a, operations: [read]}]`)+admin, "match nobody yet", "broker 1, broker 2")
+		handOver()
 		_, err = c.ask(memberToken("temps"), kmsg.NewPtrMetadataRequest())
 		require.NoError(c, err)
 		c.ExpectCommand(0, "acl check --topic pay --producer"+c.as("eve", "staff"))
@@ -178,9 +192,8 @@ func TestLoginsWithGroupsWaitForTheirFeatureLevel(t *testing.T) {
 	})
 }
 
-func TestUnreadableGroupsLockNobodyOutDuringAnUpgrade(t *testing.T) {
-	withGroupCluster(t, func(c groupCluster) {
-		c.returnToLevelWithoutGroups()
+func TestUnreadableGroupsLockNobodyOutDuringATakeover(t *testing.T) {
+	withGroupsUnderKafka(t, func(c groupCluster, handOver func()) {
 		admin := c.as("admin", "ops")
 		logIn := func(user string) error {
 			token := tokenWith(map[string]any{"sub": user, "_claim_names": map[string]any{"groups": "src1"}})
@@ -192,7 +205,7 @@ func TestUnreadableGroupsLockNobodyOutDuringAnUpgrade(t *testing.T) {
 		c.ExpectCommand(0, "acl delete --principal Group:temps"+admin)
 		require.NoError(c, logIn("eve"))
 		c.ExpectCommand(0, "health --json"+admin, "groups-claim-not-a-list", "whose groups cannot be read")
-		c.ExpectCommand(0, "feature upgrade"+admin)
+		handOver()
 		require.Error(c, logIn("eve"))
 	})
 }

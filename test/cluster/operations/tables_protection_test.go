@@ -278,7 +278,7 @@ func TestProtectedTopicIsRestoredWithItsProtection(t *testing.T) {
 	})
 }
 
-func TestProtectedTopicIsNamedByAnExportAndNeedsItsLevel(t *testing.T) {
+func TestProtectedTopicIsNamedByAnExport(t *testing.T) {
 	withTables(t, func(s tableSite) {
 		s.run(0, "topic create t -p 1"+protect)
 		s.Close()
@@ -286,11 +286,6 @@ func TestProtectedTopicIsNamedByAnExportAndNeedsItsLevel(t *testing.T) {
 		result, err := offline.Export(s.Nodes[1].OfflineOptions())
 		require.NoError(s, err)
 		require.Contains(s, strings.Join(result.Notes, "\n"), protection.Key+` of topic "t" is left out`)
-	})
-	withTables(t, func(s tableSite) {
-		s.LowerToLevel3()
-		s.Nodes[1].Restart()
-		s.run(1, "topic create t -p 1"+protect, "kbroker.version 8")
 	})
 }
 

@@ -32,7 +32,7 @@ func correctSwappedVoters(s *harness.Story) {
 }
 
 func startAControllerForAnUpgrade(s *harness.Story) {
-	s.LowerToLevel3()
+	s.LowerToLastRelease()
 	s.RestartAllWith()
 	s.LoseBroker(2)
 	s.ExpectCommand(1, "feature upgrade", "Controller 2 has not reported", "Upgrade it, start it, and try again")

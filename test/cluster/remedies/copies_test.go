@@ -91,31 +91,6 @@ func TestFencedClusterNamesTheFirstOffsetThatARestoreLacks(t *testing.T) {
 	}, harness.OneTransactionLog...)
 }
 
-func TestFencedClusterStaysFencedUntilItsLevelLetsItKeepTheTier(t *testing.T) {
-	harness.RunStory(t, func(t *testing.T, original *harness.Story) {
-		other := original.Replacement()
-		defer other.Close()
-		original.LowerToLevel3()
-		original.SetStoreAway(true)
-		original.Write(1)
-		other.Restore("--all --force --from " + original.StoreOwner().String())
-		other.Write(2)
-		other.Settle()
-		want := other.CommittedRecords("events")
-		other.Close()
-		original.SetStoreAway(false)
-		original.RequireFenced("events")
-		for _, flag := range []string{" --dry-run", ""} {
-			original.ExpectCommand(1, "tier take-over events --keep tier --force"+flag, "--keep tier is impossible", "kbroker feature upgrade")
-		}
-		original.RequireFenced("events")
-		original.MustRun("feature upgrade")
-		original.MustRun("tier take-over events --keep tier --force")
-		original.AwaitInSync()
-		require.Equal(t, want, original.CommittedRecords("events"))
-	})
-}
-
 func TestFencedClusterTakesItsTierBackAfterACrash(t *testing.T) {
 	harness.RunStory(t, func(t *testing.T, original *harness.Story) {
 		other := original.Replacement()

@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/base/vfs/faultfs"
 	"github.com/kbroker/kbroker/test/internal/harness"
 )
@@ -81,47 +80,4 @@ func freeTheDiskOfASilentBroker(s *harness.Story) {
 	s.AwaitInSync()
 	s.AppendRecords("young", "next=2")
 	require.Equal(s, []string{"0 next=2"}, s.CommittedRecords("young"))
-}
-
-// Below kbroker.version 4, the last leader is elected again although its logs have lost their ends. Broker 2 has those records but is
-// not eligible, and broker 3 is eligible but down.
-func TestRemediesForADispute(t *testing.T) {
-	const cleanShutdown = "/data/.kafka_cleanshutdown"
-
-	for name, c := range map[string]struct{ write, remedy func(*harness.Story) }{
-		"start the broker": {(*harness.Story).WriteNext, func(s *harness.Story) { require.NoError(s, s.Nodes[3].Start()) }},
-		"accept the loss": {writeDoomed, func(s *harness.Story) {
-			free := fillBroker4(s)
-			s.OnTiered("reassign start TOPIC:0=2,4 --detach")
-			s.AwaitFinding("set-aside-blocked")
-			free()
-			s.AwaitFinding("records-set-aside", "broker 4")
-			require.NoError(s, s.Nodes[3].Start())
-		}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			harness.RunStoryOn(t, []string{harness.Combined, harness.BrokerOnly, harness.BrokerOnly, harness.BrokerOnly}, func(t *testing.T, s *harness.Story) {
-				s.AssignTo("2,3,4")
-				s.OnTiered(harness.HoldUploads + " --config min.insync.replicas=2")
-				s.LowerToLevel3()
-				n, older := s.Nodes[2], s.BackUp().Nodes[2].Disk
-				s.Check()
-				c.write(s)
-				time.Sleep(2 * time.Second) // The followers learn the high watermark.
-				for _, id := range []int32{4, 3, 2} {
-					require.NoError(t, s.Nodes[id].Stop())
-				}
-				require.NoError(t, vfs.WriteFileAtomic(older, cleanShutdown, n.File(cleanShutdown)))
-				n.Disk = older
-				require.NoError(t, n.Start())
-				require.NoError(t, s.Nodes[4].Start())
-				s.AwaitFinding("leader-lacks-records", "brokers [3]")
-				c.remedy(s)
-				s.Check()
-				harness.UploadAgain(s)
-				s.WriteNext()
-				s.Settle()
-			})
-		})
-	}
 }

@@ -25,7 +25,7 @@ func TestRemediesForRefusedCommands(t *testing.T) {
 		"moves":   harness.InTurn(followOrCancelMoves, removeALeftThrottle, drainARemovedBroker),
 		"clients": harness.InTurn(stopConsumersBeforeAReset, endTransactionsThatHideRecords, clearGroupsForCommands,
 			waitForALeaderOfTheTarget, eraseAKeyThatIsWrittenAgain),
-		"settings": harness.InTurn(turnOnWhatACommandNeeds, raiseTheLevelForCommands),
+		"settings": turnOnWhatACommandNeeds,
 		"the tier": harness.InTurn(repeatAnInterruptedRestore, repeatOrCancelAnInterruptedLeave),
 		"a repair": repeatARepairAndRestoreItsValues,
 	})
@@ -249,18 +249,6 @@ func turnOnWhatACommandNeeds(s *harness.Story) {
 	m.TypeIn(harness.TypedLine{Line: "schema list", Code: 1, Says: "name it with --registry URL"})
 	s.RestartAllWith()
 	m.TypeIn([]harness.TypedLine{{Line: "acl list", Code: 0, Says: ""}, {Line: "schema show s", Code: 0, Says: "record"}, {Line: "schema show s --registry http://" + harness.HostOf(2) + ":8081", Code: 0, Says: "record"}}...)
-}
-
-func raiseTheLevelForCommands(s *harness.Story) {
-	m := s.Terminal()
-	s.LowerToLevel3()
-	s.RestartAllWith("remote.log.storage.timeout.ms=2000")
-	s.AppendRecords("state", "alice="+harness.MarkedValue)
-	m.TypeIn([]harness.TypedLine{
-		{Line: "compaction acknowledge state --all", Code: 1, Says: "run kbroker feature upgrade"},
-		{Line: eraseFromState + "3m", Code: 1, Says: "erasure times need kbroker.version 4"}, {Line: "kbroker feature upgrade", Code: 0, Says: "changed"}, {Line: "compaction acknowledge state --all", Code: 0, Says: ""},
-	}...)
-	requireErasure(s)
 }
 
 // The cluster has finished the restore by the time the command is repeated.

@@ -21,7 +21,7 @@ func TestRemediesForReplacements(t *testing.T) {
 	harness.FollowInTurn(t, prepareAReplacement, chooseAmongBackupsWithOneID, repairForARehearsal, repeatARestore, restoreWhatIsLeft)
 }
 
-// The replacement lacks first the store, and then the feature level.
+// The replacement lacks the store at first.
 func prepareAReplacement(original *harness.Story) {
 	c := harness.StartCluster(original.T, original.Bucket, harness.ThreeCombined, harness.StorySettings)
 	s, rehearse := &harness.Story{Cluster: c, Rounds: original.Rounds, Schema: original.Schema, ExtraMarkers: 0}, "tier restore --all --read-only"+original.FromFlag()
@@ -29,13 +29,11 @@ func prepareAReplacement(original *harness.Story) {
 	for _, line := range []string{rehearse, "tier backups", "tier take-over"} {
 		s.ExpectCommand(1, line, "set remote.log.storage.system.enable", "remote.log.storage.url")
 	}
-	s.LowerToLevel3()
 	s.Close()
 	s.Settings = original.Settings
 	s.StartAll()
 	s.MustRun("health --wait 1m")
 	time.Sleep(5 * time.Second)
-	s.Follow(s.ExpectCommand(1, rehearse, "read-only restores need"), "feature upgrade")
 	s.MustRun(rehearse)
 	s.Check()
 }

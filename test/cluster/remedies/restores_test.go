@@ -66,12 +66,10 @@ func enableTheKeyOfTheStore(s *harness.Story) {
 func raiseTheVersionOfKbroker(s *harness.Story) {
 	const upgrade = "feature upgrade"
 
-	s.LowerToLevel3()
+	s.LowerToLastRelease()
 	s.RestartAllWith() // The active controller does not notice a record that bypasses it.
 	s.WriteNext()
-	s.ExpectFinding(0, "upgrade-not-finalized", "kbroker "+upgrade)
-	refusal := s.ExpectCommand(1, "tier leave events")
-	s.Follow(refusal, upgrade)
+	s.Follow(s.ExpectFinding(0, "upgrade-not-finalized", "kbroker "+upgrade), upgrade)
 	s.ExpectCommand(1, "tier leave events --discard", "leave out --discard to keep these records")
 	s.ExpectCommand(0, "tier leave events", harness.LeftTheTier)
 	s.Check()

@@ -12,7 +12,6 @@ import (
 func TestRemediesForLeadersThatWaitForTheTier(t *testing.T) {
 	harness.FollowEach(t, map[string]func(*harness.Story){
 		"outdated manifests": rebuildManifestsAfterARestore,
-		"an earlier level":   raiseTheLevelAfterARestore,
 		"a lost store":       leaveAStoreThatAnElectionWaitsFor,
 	})
 }
@@ -38,16 +37,6 @@ func rebuildManifestsAfterARestore(s *harness.Story) {
 	time.Sleep(10 * time.Second)
 	s.ExpectCommand(4, "key get events k1002 --timeout 3s", "if that lasts, see kbroker health")
 	s.Follow(s.ExpectFinding(1, "tier-objects-ahead"), "tier take-over")
-}
-
-func raiseTheLevelAfterARestore(s *harness.Story) {
-	s.LowerToLevel3()
-	s.RestartAllWith()
-	putBackOlderDisks(s)
-	s.StartAll()
-	s.AwaitFinding("tier-needs-upgrade")
-	s.Follow(s.ExpectFinding(1, "tier-needs-upgrade", "kbroker.version 4"), "feature upgrade")
-	s.MustRun("health --wait 2m")
 }
 
 // The disks have all records. After an unclean election, a partition takes no requests until it has seen the store, which is gone for good.

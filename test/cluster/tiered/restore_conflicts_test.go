@@ -69,8 +69,7 @@ func continueAsOriginal(s *harness.Story, topics []forkedTopic) (manifests []str
 	return manifests
 }
 
-// Below level 4 a leader cannot skip epochs, so the two histories have the same ones, or ones that an election could explain.
-func TestRestoreInPlaceLosesNeitherHistoryWithoutEpochsToTellThemApart(t *testing.T) {
+func TestRestoreInPlaceFromLevel3LosesNeitherHistory(t *testing.T) {
 	long.Search(t)
 	for _, c := range []struct {
 		replicas                  int16
@@ -85,11 +84,9 @@ func TestRestoreInPlaceLosesNeitherHistoryWithoutEpochsToTellThemApart(t *testin
 					original.AppendRecords(f.name(), "old=0")
 				}
 				time.Sleep(5 * time.Second)
-				original.LowerToLevel3()
-				s := original.BackUp()
+				s := original.BackUpAtLevel3()
 				defer s.Close()
 				original.AwaitInSync()
-				original.MustRun("feature upgrade")
 				manifests := continueAsOriginal(original, topics)
 				original.Close()
 
@@ -110,7 +107,6 @@ func TestRestoreInPlaceLosesNeitherHistoryWithoutEpochsToTellThemApart(t *testin
 				}
 				s.StartAll()
 				time.Sleep(20 * time.Second)
-				s.MustRun("feature upgrade")
 				for _, f := range topics {
 					if c.lostManifests { // It may refuse, which leaves the manifest to the takeover.
 						s.CommandLine("tier check --rewrite-manifests " + f.name())

@@ -181,10 +181,11 @@ func TestRestoreInPlaceSeesAConflictWithAnEmptyTier(t *testing.T) {
 			harness.RunStory(t, func(t *testing.T, original *harness.Story) {
 				original.CreateTiered("t", c.replicas, harness.UploadSoon, "min.insync.replicas=1")
 				original.AppendRecords("t", "a=0")
+				backUp := original.BackUp
 				if c.level3 {
-					original.LowerToLevel3()
+					backUp = original.BackUpAtLevel3
 				}
-				s := original.BackUp()
+				s := backUp()
 				defer s.Close()
 				original.BackUp() // It raises the leader epochs.
 				original.AwaitInSync()
@@ -202,9 +203,6 @@ func TestRestoreInPlaceSeesAConflictWithAnEmptyTier(t *testing.T) {
 				original.Close()
 
 				s.StartInOutage()
-				if c.level3 {
-					s.ExpectCommand(0, "feature upgrade")
-				}
 				s.AppendRecords("t", "c=1", "d=2", "e=3")
 				if c.replicas == 1 {
 					s.Leader("t", 0).Kill(1, 100)

@@ -2,6 +2,7 @@ package tiered
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -14,16 +15,13 @@ import (
 )
 
 func TestOutdatedDisksDoNotRepeatACanceledDeletion(t *testing.T) {
-	t.Run("level 4", func(t *testing.T) { cancelDeletionAfterBackup(t, false, 0) })
-	t.Run("level 3", func(t *testing.T) { cancelDeletionAfterBackup(t, true, 0) })
-	t.Run("level 3, restored before", func(t *testing.T) { cancelDeletionAfterBackup(t, true, 1) })
+	t.Run("a note", func(t *testing.T) { cancelDeletionAfterBackup(t, false, 0) })
+	t.Run("no note", func(t *testing.T) { cancelDeletionAfterBackup(t, true, 0) })
+	t.Run("no note, restored before", func(t *testing.T) { cancelDeletionAfterBackup(t, true, 1) })
 }
 
-func cancelDeletionAfterBackup(t *testing.T, level3 bool, earlierRestores int) {
+func cancelDeletionAfterBackup(t *testing.T, withoutNote bool, earlierRestores int) {
 	harness.RunStory(t, func(t *testing.T, original *harness.Story) {
-		if level3 {
-			original.LowerToLevel3()
-		}
 		id := original.StoredManifest("events").Partition.Topic
 		original.ExpectCommand(0, "config alter broker default --set remote.log.delete.delay.ms=1m")
 		original.ExpectCommand(0, "topic delete events")
@@ -41,6 +39,11 @@ func cancelDeletionAfterBackup(t *testing.T, level3 bool, earlierRestores int) {
 		time.Sleep(5 * time.Second)
 		want := original.CommittedRecords("events")
 		original.Close()
+		if withoutNote { // A restore at kbroker.version 3 has written none.
+			notes := slices.DeleteFunc(s.Bucket.Keys(""), func(key string) bool { return !strings.Contains(key, "undeleted") })
+			require.NotEmpty(t, notes)
+			require.NoError(t, s.Bucket.Delete(t.Context(), notes))
+		}
 
 		s.StartAll()
 		time.Sleep(time.Minute)
@@ -141,10 +144,9 @@ func TestOutdatedDisksGiveOutNoSchemaIDAgain(t *testing.T) {
 	})
 }
 
-func TestOutdatedDisksBelowLevel4WaitForTheUpgrade(t *testing.T) {
+func TestOutdatedDisksFromLevel3ContinueTheTier(t *testing.T) {
 	harness.RunStory(t, func(_ *testing.T, original *harness.Story) {
-		original.LowerToLevel3()
-		s := original.BackUp()
+		s := original.BackUpAtLevel3()
 		defer s.Close()
 		original.AwaitInSync()
 		original.Write(1)
@@ -152,8 +154,6 @@ func TestOutdatedDisksBelowLevel4WaitForTheUpgrade(t *testing.T) {
 		original.Close()
 		s.Rounds = original.Rounds
 		s.StartAll()
-		s.AwaitFinding("tier-needs-upgrade")
-		s.ExpectCommand(0, "feature upgrade")
 		time.Sleep(3 * time.Second)
 		s.Check()
 	})

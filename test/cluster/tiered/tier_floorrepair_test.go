@@ -74,46 +74,6 @@ func TestObjectIsGivenUpIfNoDiskHasTheRecordBelowTheFetchFloor(t *testing.T) {
 	})
 }
 
-func runAtLevel3(c *harness.Cluster) {
-	c.LowerToLevel3()
-	require.NoError(c, c.Nodes[1].Stop()) // The active controller has not seen that record.
-	require.NoError(c, c.Nodes[1].Start())
-	time.Sleep(10 * time.Second)
-}
-
-// At that level, the follower answers as if it lacked them.
-func TestRecordsBelowTheFetchFloorOfAFollowerAreNotGivenUpAtLevel3(t *testing.T) {
-	long.Test(t)
-	withLeaderBehindTheFloor(t, func(c *harness.Cluster) {
-		runAtLevel3(c)
-		c.ExpectCommand(1, "scrub t --accept-loss --wait 1m", "kbroker feature upgrade")
-		c.ExpectCommand(1, "tier check t --verify --give-up-missing", "kbroker feature upgrade")
-		c.Reorder(3, 2)
-		c.ExpectCommand(0, "scrub t --wait 5m")
-		c.ExpectCommand(0, "feature upgrade")
-		restartWithCleaner(c, c.Nodes[2])
-		requireKeysInTierAndOnDisks(c, "alice,bob,carol,")
-	})
-}
-
-func TestRemedyForDisksThatCannotRepairEachOtherBelowTheFetchFloorAtLevel3(t *testing.T) {
-	long.Test(t)
-	withKeysOnTwoDisks(t, func(c *harness.Cluster) {
-		time.Sleep(untilTombstonesAreGone)
-		runAtLevel3(c)
-		m := c.StoredManifest("t")
-		deleteObjects(c, m, m.Objects[0].ID)
-		c.Nodes[2].DamageBatches("t", harness.Containing("alice"))
-		c.Nodes[3].DamageBatches("t", harness.Containing("erin"))
-		c.ExpectCommand(1, "tier check t --verify")
-		c.ExpectCommand(1, "scrub t --accept-loss --wait 1m", "kbroker feature upgrade")
-		c.ExpectCommand(0, "feature upgrade")
-		time.Sleep(time.Second) // The brokers learn of it.
-		c.ExpectCommand(0, "scrub t --wait 1m")
-		requireKeysInTierAndOnDisks(c, "alice,bob,carol,dave,erin,frank,last,")
-	})
-}
-
 // Broker 2 was away while the other removed the tombstone, and its damage keeps it from doing the same.
 func TestDiskCopiesBelowTheFetchFloorOfAnother(t *testing.T) {
 	withKeysOnTwoDisks(t, func(c *harness.Cluster) {

@@ -68,18 +68,24 @@ func NewFullCluster(t *testing.T, bucket *memstore.Store, nodes int) *Cluster {
 		"schema.registry.auth.listener.name=PLAINTEXT")
 }
 
-// LowerToLevel3 gives the cluster the feature level of release 0.3.0, which no command can.
-func (c *Cluster) LowerToLevel3() {
+// LowerToLastRelease gives the cluster the feature level of the last release, which no command can. The active controller notices that
+// only after a restart.
+func (c *Cluster) LowerToLastRelease() { c.lowerLevel(metadata.OldestServedLevel) }
+
+// BackUpAtLevel3 is BackUp with the metadata that release 0.3.0 would have stored. Both clusters migrate them when they start.
+func (s *Story) BackUpAtLevel3() *Story {
+	store := s.Nodes[1].Node.Parts().Metadata.Image().TierStore()
+	s.lowerLevel(3, &metadata.TierStoreRecord{Store: store}) // That level has no list of runs, which this record empties.
+	return s.BackUp()
+}
+
+func (c *Cluster) lowerLevel(level int16, more ...metadata.Record) {
 	for _, n := range c.Running() { // Only the active controller succeeds.
-		if n.Roles == BrokerOnly {
-			continue
+		if n.Roles != BrokerOnly {
+			n.Node.Parts().Quorum.Propose(c.Context(), append(more, &metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: level}))
 		}
-		n.Node.Parts().Quorum.Propose(c.Context(), []metadata.Record{
-			&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelTieredStorage},
-			&metadata.TierStoreRecord{Store: n.Node.Parts().Metadata.Image().TierStore()}, // That level has no list of runs.
-		})
 	}
 	c.Await("the level", func() bool {
-		return c.Nodes[1].Node.Parts().Metadata.Image().Feature(metadata.FeatureKbrokerVersion) == metadata.LevelTieredStorage
+		return c.Nodes[1].Node.Parts().Metadata.Image().Feature(metadata.FeatureKbrokerVersion) == level
 	})
 }

@@ -14,7 +14,7 @@ import (
 // Needed reports whether the tombstones of a topic need a permit. Those of the coordinators' own topics do not, because their cleaning
 // must not depend on the coordinators.
 func Needed(img *metadata.Image, topic string) bool {
-	return img.TracksRemovals() && !model.IsInternalTopic(topic)
+	return img.Policy().Permits && !model.IsInternalTopic(topic)
 }
 
 // Below returns the offset below which a record, which may be nil, lets a log lose tombstones. It takes the log's lock.

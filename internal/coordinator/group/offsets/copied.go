@@ -10,7 +10,7 @@ import (
 	"github.com/kbroker/kbroker/internal/metadata/mirrorapi"
 )
 
-// copiedTag marks an offset that a mirror has copied. It has no content, and needs metadata.LevelMirrors.
+// copiedTag marks an offset that a mirror has copied. It has no content.
 const copiedTag = 0x6b01
 
 // CopyVerdict says what becomes of an offset that a mirror has read in its source.

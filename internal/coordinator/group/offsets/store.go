@@ -5,7 +5,6 @@ import (
 	"iter"
 	"sync/atomic"
 
-	"github.com/kbroker/kbroker/internal/base/lists"
 	"github.com/kbroker/kbroker/internal/coordinator"
 	"github.com/kbroker/kbroker/internal/coordinator/group/kind"
 	"github.com/kbroker/kbroker/internal/coordinator/readers"
@@ -135,15 +134,6 @@ func (s *Store) Replay(at coordinator.Position, r coordinator.Record) (string, e
 		s.set(change{key: k, position: at.Offset}, v.keep())
 	}
 	return k.Group, nil
-}
-
-// PendingTopics returns the topics of which a producer's open transaction has offsets, sorted.
-func (s *Store) PendingTopics(producerID int64) []string {
-	topics := map[string]bool{}
-	for k := range s.txns[producerID] {
-		topics[k.Topic] = true
-	}
-	return lists.SortedKeys(topics)
 }
 
 // ReplayMarker ends the transaction of at.ProducerID (offsets.G4).

@@ -77,8 +77,7 @@ func newWorld(t *testing.T, seed uint64, reset bool, ids ...string) *world {
 	if reset {
 		w.cfg.ResetClients = []string{"*"}
 	}
-	w.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelReaderStops},
-		&metadata.TopicRecord{Name: "t", ID: partition.Topic},
+	w.apply(&metadata.TopicRecord{Name: "t", ID: partition.Topic},
 		&metadata.PartitionRecord{TopicID: partition.Topic, State: metadata.Partition{Replicas: []int32{0}, ISR: []int32{0},
 			Incarnations: []int64{1}, Directories: []model.UUID{{}}}}, &metadata.RemovalRecord{ID: partition})
 	for i := range w.brokers {

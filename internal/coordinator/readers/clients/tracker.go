@@ -62,7 +62,7 @@ type Fetch struct {
 
 // isExempt reports whether the client is never reported.
 func (f *Fetch) isExempt() bool {
-	return !f.Image.KeepsReaderNotes() || reading.Matches(ownTools, f.ID) || reading.Matches(f.Config.IgnoredReaders, f.ID)
+	return !f.Image.Policy().Permits || reading.Matches(ownTools, f.ID) || reading.Matches(f.Config.IgnoredReaders, f.ID)
 }
 
 func (f *Fetch) isStateful() bool { return reading.Matches(statefulClients, f.ID) }

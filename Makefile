@@ -262,7 +262,7 @@ powercut: ## power cuts of one node and of three on loop devices; needs Linux an
 	$(GO) test -v -count=1 -timeout 0 -parallel 2 -run '^TestPowerCuts$$/$(RUN)' ./test/powercut -powercut -powercut.cuts $(or $(CUTS),$(if $(SHORT),2,30)) \
 	  $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')
 
-upgrade: ## upgrades from each release, which is built from git history: RUN=Rolling KBROKER=binary; SHORT=1 leaves out 10,000 topics, 600,000 people and the advice of messages, and most tests of the releases between the first and the last
+upgrade: ## opens the data of each release, which is built from git history, and rolls from the last: RUN=Rolling KBROKER=binary; SHORT=1 leaves out 10,000 topics, 600,000 people and the advice of messages, and most tests of the releases between the first and the last
 	$(GO) test -tags upgrade -v -count=1 -timeout 90m $(if $(SHORT),-short -skip 'TenThousandTopics|600000People|Advice',-parallel 5) $(if $(RUN),-run '$(RUN)') ./test/upgrade $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')
 
 takeover: ## Apache Kafka 3.9.1, 4.2.0 and 4.4.0 move to kbroker and back under load; needs Java and Maven: SHORT=1 RUN=WholeMove/3.9

@@ -32,6 +32,8 @@ type Options struct {
 	Led func() []int32
 	// PreferredLeader returns the first replica of such a partition, whose limit on memory it counts against. It may be nil.
 	PreferredLeader func(partition int32) int32
+	// LossEpoch returns the leader epoch of such a partition below which its open transactions may have lost records. It may be nil.
+	LossEpoch func(partition int32) int32
 	// Budget is the memory that transactional ids share with other state. Only the partitions whose preferred leader is NodeID count.
 	Budget *statebudget.Budget
 	NodeID int32
@@ -117,6 +119,9 @@ func (c *Coordinator) newShard(partition int32, timers *coordinator.Timers) *Sha
 	s.durability = c.o.Durability
 	if c.o.Fenced != nil {
 		s.watch = c.inheritedChecks.AddAt
+	}
+	if c.o.LossEpoch != nil {
+		s.lossEpoch = c.o.LossEpoch(partition)
 	}
 	return s
 }

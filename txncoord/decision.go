@@ -90,6 +90,9 @@ func (s *Shard) timedOut(now time.Time, e *entry) coordinator.Result {
 		return soft()
 	}
 	s.timers.Set(&e.deadline, now.Add(s.o.Config.AbortInterval))
+	if e.mayLackRecords {
+		return s.abortAfterLoss(now, e)
+	}
 	s.o.Logger.Info("transaction is aborted: it was open for longer than its producer's transaction.timeout.ms",
 		zap.String("transactional_id", e.id), zap.Int64("producer_id", e.producer.ID), zap.Int32("timeout_ms", e.timeoutMs))
 	s.o.Stats.timeouts.Add(1)

@@ -55,6 +55,7 @@
 //	requests and waiting        coordinator.go, api_*.go
 //	markers                     markersender.go, markerrequest.go
 //	a leader's side of a join   client.go, joinsender.go
+//	after a migration           migrated.go
 //	after a restore             inherited.go
 //	beside release 0.5.0        synced.go
 //
@@ -80,6 +81,7 @@
 //	txncoord.T7  A join shares a request only with joins that are likely to take as long (joinsender.go).
 //	txncoord.T8  At kbroker.version 5, a transaction that includes a synced topic is committed only after its other partitions have
 //	             synced, and only if none of them may have lost records. It is complete once its markers are durable too (synced.go).
+//	txncoord.T9  An open transaction whose last record is from before Options.LossEpoch is never committed (migrated.go).
 //
 // A comment that begins with "mutant:" marks a line that a test switches off, to show that the rule is needed.
 package txncoord

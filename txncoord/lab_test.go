@@ -40,6 +40,8 @@ type world struct {
 	// written are the markers that partitions have taken, in order.
 	written  []mark
 	requests int
+	// migratedAt is the answer of Options.LossEpoch.
+	migratedAt int32
 	// hold, when set, makes brokers wait before they write.
 	hold chan struct{}
 	// fenced is Options.Fenced.
@@ -148,7 +150,8 @@ func (w *world) start(t *testing.T, leaderEpoch int32) *lab {
 	require.NoError(t, err, "%v", report)
 	core, logs := observer.New(zap.WarnLevel)
 	c, err := New(Options{
-		Log: w.log, Config: cfg.Transactions, Partitions: func() int32 { return 1 }, ProducerIDs: w, Leaders: w, Markers: w, Logger: zap.New(core),
+		LossEpoch: func(int32) int32 { w.mu.Lock(); defer w.mu.Unlock(); return w.migratedAt },
+		Log:       w.log, Config: cfg.Transactions, Partitions: func() int32 { return 1 }, ProducerIDs: w, Leaders: w, Markers: w, Logger: zap.New(core),
 		Version: func() int16 { w.mu.Lock(); defer w.mu.Unlock(); return w.version }, Fenced: w.fenced, Durability: w,
 	})
 	require.NoError(t, err)

@@ -43,7 +43,7 @@ func (s *Shard) available(id string) (*entry, error) {
 	switch {
 	case e == nil:
 		return nil, kerr.InvalidProducerIDMapping
-	case e.state.decided():
+	case e.state.decided(), e.mayLackRecords:
 		return nil, concurrentError{e.completion()}
 	}
 	return e, nil

@@ -39,7 +39,9 @@ type Shard struct {
 		id   string
 		txns []*txn
 	}
-	expiry coordinator.Timer
+	// lossEpoch is Options.LossEpoch at the beginning of the load.
+	lossEpoch int32
+	expiry    coordinator.Timer
 	// expiring lists the expired ids that are left for the next round. It is sorted, so that the log does not depend on map order.
 	expiring []string
 	// watch, unless it is nil, schedules the first check of an inherited transaction. It does not block.
@@ -58,6 +60,8 @@ type entry struct {
 	deadline coordinator.Timer
 	// completed is closed when the decided transaction is complete. It is nil while no request waits.
 	completed chan struct{}
+	// mayLackRecords is set while a transaction is open that must be aborted (migrated.go).
+	mayLackRecords bool
 	// upcoming holds the partitions that asked to join the next transaction early, or nil.
 	upcoming *upcoming
 	// inherited is set while the transaction is open that the load has found.
@@ -127,6 +131,7 @@ func (s *Shard) Replay(at coordinator.Position, r coordinator.Record) error {
 		return fmt.Errorf("transactional id %q: %w", id, err)
 	}
 	s.set(id, t)
+	s.noteLoss(s.ids[id], at)
 	return nil
 }
 
@@ -151,7 +156,7 @@ func (s *Shard) set(id string, t *txn) {
 		s.timers.Set(&e.deadline, time.UnixMilli(t.startedMs+int64(t.timeoutMs)))
 	} else {
 		s.timers.Cancel(&e.deadline)
-		e.inherited = false
+		e.inherited, e.mayLackRecords = false, false
 	}
 	if !t.state.decided() {
 		e.upcoming = nil

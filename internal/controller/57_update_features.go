@@ -126,7 +126,7 @@ func (v *view) featureSideEffects(name string, level int16) ([]metadata.Record, 
 	case name == metadata.FeatureKRaftVersion:
 		return v.upgradeQuorum()
 	case name == metadata.FeatureKbrokerVersion:
-		return v.raiseLevel(level)
+		return nil, v.checkLevel(level)
 	case name != metadata.FeatureELRVersion:
 		return nil, nil
 	}

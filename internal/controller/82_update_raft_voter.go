@@ -15,7 +15,7 @@ func (v *view) updateRaftVoter(req *kmsg.UpdateRaftVoterRequest) decision {
 	resp := req.ResponseKind().(*kmsg.UpdateRaftVoterResponse)
 	d, err := v.announce(req)
 	if resp.ErrorCode, _ = answerOf(err); err == nil {
-		d.report = &levelReport{member: private.MemberOf(req), level: private.SupportedLevel(req), at: v.now, broker: private.HasBrokerRole(req)}
+		d.report = levelReportOf(req, v.now)
 	}
 	resp.CurrentLeader.LeaderID, resp.CurrentLeader.LeaderEpoch = v.members.LeaderID, v.members.Epoch
 	d.response = resp

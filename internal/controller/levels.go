@@ -5,9 +5,12 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kbroker/kbroker/internal/base/model"
+	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/metadata"
+	"github.com/kbroker/kbroker/protocol/private"
 )
 
 // LevelReportInterval is how often a controller reports the kbroker.version that it supports while the cluster is below it.
@@ -26,19 +29,23 @@ type levelReport struct {
 	broker bool
 }
 
-// raiseLevel returns the records that go with a higher kbroker.version. It refuses unless every member of the quorum can read them.
-func (v *view) raiseLevel(level int16) ([]metadata.Record, error) {
+func levelReportOf(req *kmsg.UpdateRaftVoterRequest, now time.Time) *levelReport {
+	return &levelReport{member: private.MemberOf(req), level: private.SupportedLevel(req), at: now, broker: private.HasBrokerRole(req)}
+}
+
+// supports reports whether a member of the quorum is this controller, or has lately reported a level.
+func (v *view) supports(m quorum.Replica, level int16) bool {
+	r := v.members.levels[m.Member]
+	return m.ID == v.self.nodeID || r.level >= level && v.now.Sub(r.at) <= levelReportLife
+}
+
+// checkLevel refuses a higher kbroker.version unless every member of the quorum can read its records.
+func (v *view) checkLevel(level int16) error {
 	for _, m := range slices.Concat(v.members.Voters, v.members.Observers) {
-		if m.Member == 0 || m.ID == v.self.nodeID {
-			continue // a broker, or this controller
-		}
-		if r := v.members.levels[m.Member]; r.level < level || v.now.Sub(r.at) > levelReportLife {
-			return nil, refuse(kerr.InvalidUpdateVersion, "Controller %d has not reported that it supports %s %d. Upgrade it, start it, and try again.",
+		if isBroker := m.Member == 0; !isBroker && !v.supports(m, level) {
+			return refuse(kerr.InvalidUpdateVersion, "Controller %d has not reported that it supports %s %d. Upgrade it, start it, and try again.",
 				m.ID, metadata.FeatureKbrokerVersion, level)
 		}
 	}
-	if v.img.Feature(metadata.FeatureKbrokerVersion) > 0 {
-		return nil, nil
-	}
-	return []metadata.Record{&metadata.UpgradedRecord{}}, nil
+	return nil
 }

@@ -14,7 +14,7 @@ import (
 
 func TestLevelRisesOnlyWhenEveryControllerSupportsIt(t *testing.T) {
 	w := newWorld(t, 1)
-	w.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion})
+	w.apply(&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.OldestServedLevel})
 	voter, follower := memberState{node: 2, log: 5, votes: true}, memberState{node: 3, log: 5}
 	w.quorumOf(memberState{node: 1, log: 5, votes: true}, voter, follower)
 	update := func(level int16, kind int8) *kmsg.UpdateFeaturesResponse {
@@ -22,15 +22,17 @@ func TestLevelRisesOnlyWhenEveryControllerSupportsIt(t *testing.T) {
 			{Feature: metadata.FeatureKbrokerVersion, MaxVersionLevel: level, UpgradeType: kind},
 		}})
 	}
-	fresh := levelReport{level: 1, at: w.v.now}
-	for name, report := range map[string]levelReport{"silent": {}, "old": {at: w.v.now}, "downgraded": {level: 1, at: w.v.now.Add(-time.Minute)}} {
+	fresh := levelReport{level: metadata.LatestLevel, at: w.v.now}
+	for name, report := range map[string]levelReport{
+		"silent": {}, "old": {level: metadata.OldestServedLevel, at: w.v.now}, "downgraded": {level: metadata.LatestLevel, at: w.v.now.Add(-time.Minute)},
+	} {
 		w.v.members.levels = map[model.MemberID]levelReport{voter.id(): fresh, follower.id(): report}
-		resp := update(1, upgradeOnly)
+		resp := update(metadata.LatestLevel, upgradeOnly)
 		require.Equal(t, kerr.InvalidUpdateVersion.Code, resp.ErrorCode, name)
 		require.Contains(t, *resp.ErrorMessage, "Controller 3 has not reported", name)
 	}
 	w.v.members.levels[follower.id()] = fresh
-	require.Zero(t, update(1, upgradeOnly).ErrorCode)
-	require.Equal(t, kerr.InvalidUpdateVersion.Code, update(0, downgradeAnyhow).ErrorCode)
-	require.EqualValues(t, 1, w.v.img.Feature(metadata.FeatureKbrokerVersion))
+	require.Zero(t, update(metadata.LatestLevel, upgradeOnly).ErrorCode)
+	require.Equal(t, kerr.InvalidUpdateVersion.Code, update(metadata.OldestServedLevel, downgradeAnyhow).ErrorCode)
+	require.Equal(t, metadata.LatestLevel, w.v.img.Feature(metadata.FeatureKbrokerVersion))
 }

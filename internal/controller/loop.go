@@ -47,6 +47,8 @@ type loopState struct {
 	announced map[model.MemberID]*metadata.Controller
 	// levels holds the last report of each member to this leader.
 	levels map[model.MemberID]levelReport
+	// awaited are the nodes that the log has last named as holding up the migration.
+	awaited []int32
 }
 
 // batch is a set of records that was submitted.
@@ -108,7 +110,7 @@ func (c *Controller) syncLeadership(ctx context.Context) error {
 		l.sessions.reset(l.img, time.Now())
 		l.sessions.backdatePredecessor(lead.Before, l.effective.Controller.HeartbeatInterval, time.Now())
 		l.tasks, l.announced = scheduleTasks(l.since), map[model.MemberID]*metadata.Controller{}
-		l.levels = map[model.MemberID]levelReport{}
+		l.levels, l.awaited = map[model.MemberID]levelReport{}, nil
 		c.refreshConfig(true)
 		return c.bootstrap(ctx)
 	}
@@ -211,6 +213,10 @@ func (c *Controller) view(who Caller) *view {
 func (c *Controller) serve(ctx context.Context, j *job) reply {
 	if c.loop.epoch < 0 {
 		return reply{err: errNotActive}
+	}
+	if c.migrating() {
+		c.noteSender(j.req)
+		return reply{err: errMigrating}
 	}
 	v := c.view(j.who)
 	if concernsMembers(j.req) {

@@ -349,6 +349,9 @@ func (f *fakeQuorum) Voters() []int32                            { return []int3
 func (f *fakeQuorum) Watch(fn func())                            { f.watch = fn }
 func (f *fakeQuorum) WaitPublished(context.Context, int64) error { return nil }
 func (f *fakeQuorum) Resign(context.Context) error               { return nil }
+
+func (f *fakeQuorum) ResignTo(context.Context, model.MemberID) error { return nil }
+
 func (f *fakeQuorum) SubmitChange(ctx context.Context, turn quorum.Turn, _ quorum.Change, records []metadata.Record, done func(int64, error)) error {
 	return f.Submit(ctx, turn, records, done)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/dataloss"
 	"github.com/kbroker/kbroker/internal/base/loop"
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/security/quota"
@@ -25,6 +26,7 @@ type Quorum interface {
 	Submit(ctx context.Context, turn quorum.Turn, records []metadata.Record, done func(offset int64, err error)) error
 	SubmitChange(ctx context.Context, turn quorum.Turn, change quorum.Change, records []metadata.Record, done func(offset int64, err error)) error
 	Resign(ctx context.Context) error
+	ResignTo(ctx context.Context, voter model.MemberID) error
 	WaitPublished(ctx context.Context, offset int64) error
 	Describe(ctx context.Context) (quorum.Description, error)
 }

@@ -87,8 +87,12 @@ func (t *scheduledTask) next(v *view) time.Time {
 // taskView is the view of a decision that no client has asked for.
 func (c *Controller) taskView() *view { return c.view(Caller{Broker: -1}) }
 
-// runDueTasks runs each task whose time has come.
+// runDueTasks runs each task whose time has come. While the metadata need a migration, that is the only work.
 func (c *Controller) runDueTasks(ctx context.Context) {
+	if c.migrating() {
+		c.migrate(ctx)
+		return
+	}
 	v := c.taskView()
 	for i := range c.loop.tasks {
 		t := &c.loop.tasks[i]
@@ -107,6 +111,9 @@ func (c *Controller) runDueTasks(ctx context.Context) {
 
 // untilNextTask returns how long the loop may sleep.
 func (c *Controller) untilNextTask() time.Duration {
+	if c.migrating() {
+		return migrationInterval
+	}
 	v, wait := c.taskView(), loop.Forever
 	for i := range c.loop.tasks {
 		if at := c.loop.tasks[i].next(v); !at.IsZero() {

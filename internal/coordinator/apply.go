@@ -104,7 +104,7 @@ func (p *part) appendBatch(ctx context.Context, now time.Time, r *Result, recs [
 	if r.SkipReplay {
 		return nil
 	}
-	at := Position{Offset: last - int64(len(recs)) + 1, ProducerID: -1, ProducerEpoch: -1}
+	at := Position{Offset: last - int64(len(recs)) + 1, ProducerID: -1, ProducerEpoch: -1, LeaderEpoch: p.epoch}
 	if r.Transaction != nil {
 		at.Transactional, at.ProducerID, at.ProducerEpoch = true, r.Transaction.ID, r.Transaction.Epoch
 	}

@@ -76,7 +76,9 @@ func replayBatches(s Shard, batches []byte, from int64) (loaded, error) {
 }
 
 func position(b record.Batch, offset int64) Position {
-	return Position{Offset: offset, Transactional: b.IsTransactional(), ProducerID: b.ProducerID(), ProducerEpoch: b.ProducerEpoch()}
+	return Position{
+		Offset: offset, Transactional: b.IsTransactional(), ProducerID: b.ProducerID(), ProducerEpoch: b.ProducerEpoch(), LeaderEpoch: b.LeaderEpoch(),
+	}
 }
 
 func replayControl(s Shard, b record.Batch, from int64) error {

@@ -31,6 +31,8 @@ type Position struct {
 	Transactional bool
 	ProducerID    int64
 	ProducerEpoch int16
+	// LeaderEpoch is the epoch of the coordinator that wrote the record.
+	LeaderEpoch int32
 }
 
 // Producer is the identity under which the records of a transaction are appended.

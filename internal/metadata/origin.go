@@ -2,8 +2,7 @@ package metadata
 
 const kindKafkaOrigin recordKind = 29
 
-// KafkaOriginRecord notes that Apache Kafka has run this cluster. It is part of the first image after a takeover, which finalizes
-// level 1 of FeatureKbrokerVersion.
+// KafkaOriginRecord notes that Apache Kafka has run this cluster. It is part of the first image after a takeover.
 type KafkaOriginRecord struct{}
 
 func (*KafkaOriginRecord) kind() recordKind { return kindKafkaOrigin }

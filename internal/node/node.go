@@ -282,6 +282,7 @@ func (n *Node) start(ctx context.Context) error {
 		n.startControl,
 		n.announce("it is looking for the cluster; start the controllers if they have stopped, and check their addresses in its configuration"),
 		func() error { return n.joinCluster(ctx) },
+		func() error { return n.awaitMigration(ctx) },
 		func() error { return n.o.HostName.Compare(ctx, n.image().Broker(n.o.Config.Node.ID)) },
 		n.compareClocks,
 	}

@@ -20,7 +20,7 @@ import (
 )
 
 var (
-	cache  = flag.String("hosts.cache", "", "the directory in which run.sh keeps Debian and the package of 0.7.0")
+	cache  = flag.String("hosts.cache", "", "the directory in which run.sh keeps Debian and the packages of earlier releases")
 	cgroup = flag.String("hosts.cgroup", "", "the cgroup below which the machines run")
 )
 
@@ -31,6 +31,8 @@ const (
 	password   = "alice-secret"
 	install    = "sudo dpkg --install /shared/dist/*.deb </dev/null"
 	installOld = "sudo dpkg --install /shared/kbroker_0.7.0_amd64.deb </dev/null"
+	// installLast installs the only release that serves beside this tree.
+	installLast = "sudo dpkg --install /shared/kbroker_0.10.0_amd64.deb </dev/null"
 )
 
 // site is the running machines kafka1, kafka2 and so on. kbroker is not installed on them.
@@ -48,7 +50,7 @@ func newSite(t *testing.T, count int32) site {
 	t.Parallel()
 	s := site{shared: t.TempDir()}
 	require.NoError(t, os.Chmod(s.shared, 0o777))
-	runOutside(t, "cp", "-R", repository+"/bin/dist", *cache+"/kbroker_0.7.0_amd64.deb", s.shared)
+	runOutside(t, "cp", "-R", repository+"/bin/dist", *cache+"/kbroker_0.7.0_amd64.deb", *cache+"/kbroker_0.10.0_amd64.deb", s.shared)
 	network := netns.New(t, count)
 	require.NotEmpty(t, network.Inside(1), "the machines need network namespaces")
 	hosts := manual.NewHosts(t)

@@ -55,6 +55,7 @@ func TestOldNodesKeepTheirShortNames(t *testing.T) {
 	broker := machines[1]
 	requireName(t, combined, "kafka1")
 	restart(broker)
+	broker.Run("sudo systemctl stop kbroker") // The migration waits while a node runs 0.7.0.
 	for _, m := range machines {
 		m.Run(install)
 		restart(m)

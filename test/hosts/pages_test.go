@@ -86,7 +86,7 @@ func TestSecurityPage(t *testing.T) {
 func TestUpgradingPage(t *testing.T) {
 	kafka := newSite(t, 3).machines
 	for _, m := range kafka {
-		m.Run(installOld)
+		m.Run(installLast)
 	}
 	deployCluster(t, kafka)
 	page := manual.Open(t, "operate/upgrading.md")
@@ -102,11 +102,11 @@ func TestUpgradingPage(t *testing.T) {
 	}
 	first := kafka[0]
 	change(first, install)
-	change(first, installOld)
+	change(first, installLast)
 	for _, m := range kafka {
 		change(m, install)
 	}
-	require.Regexp(t, `kbroker.version +7 `, first.Run("kbroker feature list"))
+	require.Regexp(t, `kbroker.version +8 `, first.Run("kbroker feature list"))
 	page.Run("Steps", first)
 	first.Await("kbroker feature list | xargs", strings.Join(strings.Fields(page.Listing("Feature levels")[1]), " "))
 	requireOrders(t, first)

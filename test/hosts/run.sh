@@ -27,11 +27,15 @@ trap 'rm -rf --one-file-system "$work"; find "$cgroup" -depth -type d -delete' E
       bookworm "$cache/unfinished"
     mv "$cache/unfinished" "$cache/bookworm"
   fi
-  if [[ ! -f $cache/kbroker_0.7.0_amd64.deb ]]; then
-    git archive --prefix=old/ 0335173225f0e27ce595f812f066457426f970ca | tar -C "$work" -x
-    make -C "$work/old" dist VERSION=0.7.0 TARGETS=linux/amd64 BINARY="${OLD:-}"
-    mv "$work"/old/bin/dist/*.deb "$cache"
-  fi
+  package() { # version, commit, binary
+    if [[ ! -f $cache/kbroker_$1_amd64.deb ]]; then
+      git archive --prefix="$1/" "$2" | tar -C "$work" -x
+      make -C "$work/$1" dist VERSION="$1" TARGETS=linux/amd64 BINARY="$3"
+      mv "$work/$1"/bin/dist/*.deb "$cache"
+    fi
+  }
+  package 0.7.0 0335173225f0e27ce595f812f066457426f970ca "${OLD:-}"
+  package 0.10.0 233696a40daf118321af8b9fca1d8cde2db2188f ""
 ) 9>"$cache/lock"
 make dist TARGETS=linux/amd64 BINARY="${KBROKER:-}"
 

@@ -26,8 +26,8 @@ var (
 const (
 	repository = "../.."
 	chartPath  = "internal/release/dist/chart"
-	// releasedCommit is 0.4.0.
-	releasedCommit = "f0b6d5bdc477aa24b98b67f5865dba01b919a2e0"
+	// releasedCommit is the last release, 0.10.0.
+	releasedCommit = "233696a40daf118321af8b9fca1d8cde2db2188f"
 )
 
 func TestMain(m *testing.M) {

@@ -83,10 +83,10 @@ func TestRenderedChartWithDedicatedControllers(t *testing.T) {
 	finishLoad()
 }
 
-// The release is secured with the kind of Secret that its chart asked for.
+// The release is secured with the kind of Secret that the chart of 0.4.0 asked for.
 func TestUpgradeFromTheRelease(t *testing.T) {
 	if *kubeContext != "" && *releasedImage == "" {
-		t.Skip("name the image of 0.4.0 in RELEASED_IMAGE")
+		t.Skip("name the image of 0.10.0 in RELEASED_IMAGE")
 	}
 	n, old := newNamespace(t), cmp.Or(*releasedImage, "kbroker:released")
 	if *kubeContext == "" {

@@ -96,15 +96,10 @@ func TestTiersThatARestoreOfTheReleaseHasTakenAreTakenBack(t *testing.T) {
 	other.stop(other.Nodes()...)
 	c.write("here", 0, "b")
 
-	_, err := c.try(current, "tier take-over")
-	require.ErrorContains(t, err, "upgrade it")
 	c.restart(current)
 	c.awaitFinding("tier-taken-over", "kbroker tier take-over")
 	c.awaitOutput("tier take-over", "took over 2 partitions")
 	c.extendTier("here", "a", "b", "c")
-	c.awaitFinding("tier-needs-upgrade", "kbroker.version 4")
-	_, err = c.try(current, "feature upgrade")
-	require.NoError(t, err)
 	c.extendTier("there", "a", "b", "c")
 }
 
@@ -124,8 +119,5 @@ func TestTiersSurviveTheRestoreOfABackupOfTheRelease(t *testing.T) {
 	c.stop(n)
 	require.NoError(t, errors.Join(os.RemoveAll(n.LogDir()), os.CopyFS(n.LogDir(), os.DirFS(backup))))
 	c.start(current, n)
-	c.awaitFinding("tier-needs-upgrade", "kbroker.version 4") // The release has no message that asks for a later leader epoch.
-	_, err := c.try(current, "feature upgrade")
-	require.NoError(t, err)
 	c.extendTier("t", "a", "b", "c")
 }

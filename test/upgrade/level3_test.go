@@ -167,6 +167,9 @@ func TestHoldsAndDeletedTiersOutlastAChangeOfVersion(t *testing.T) {
 // that manifest, and the other reads it and repairs the log from the first.
 func TestCrashAndRepairInAMixedCluster(t *testing.T) {
 	inBothDirections(t, func(t *testing.T, r *release, from, to string) {
+		if r != last {
+			t.Skip("only the last release serves beside this tree")
+		}
 		c := start(t, r.binary, 3)
 		nodes := c.Nodes()
 		crash := func() {
@@ -198,13 +201,15 @@ func TestCrashAndRepairInAMixedCluster(t *testing.T) {
 	})
 }
 
-// inBothDirections runs a test as an upgrade from each release that has level 3, and as a rollback to it.
+// inBothDirections runs a test as an upgrade from each release that has level 3, and as a rollback to the last one.
 func inBothDirections(t *testing.T, test func(t *testing.T, r *release, from, to string)) {
 	forEachRelease(t, func(t *testing.T, r *release) {
 		if !hasLevel3(r.binary) {
 			t.Skip("this release has no tiered storage and no holds")
 		}
 		t.Run("upgrade", func(t *testing.T) { test(t, r, r.binary, current) })
-		t.Run("rollback", func(t *testing.T) { test(t, r, current, r.binary) })
+		if r == last {
+			t.Run("rollback", func(t *testing.T) { test(t, r, current, r.binary) })
+		}
 	})
 }

@@ -32,9 +32,10 @@ func (c *cluster) populateLevel5() {
 	c.run("topic create clicks deleted --partitions %d --replication-factor %[1]d", len(c.Nodes()))
 	c.run("topic create payments --partitions %d --replication-factor %[1]d --config flush.messages=1", len(c.Nodes()))
 	c.run("topic delete deleted")
-	c.mixed = &mixedTransactions{c: c, syncMarkers: c.founder == fifth.binary}
+	c.mixed = &mixedTransactions{c: c}
 	c.mixed.begin()
 	c.useLevel5()
+	c.mixed.aborted = c.founder == fifth.binary
 }
 
 // useLevel5 has the versions that run now copy a record, commit the mixed transactions of the previous ones, and begin the next.
@@ -54,10 +55,8 @@ func (c *cluster) useLevel5() {
 // mixedTransactions keeps a transaction of each protocol open in all partitions of the synced topic payments and the unsynced topic clicks.
 type mixedTransactions struct {
 	c *cluster
-	// syncMarkers is set while the cluster is at level 5.
-	syncMarkers bool
-	// crashed is set if all replicas have crashed since the transactions began. At level 5, their commits must then be refused.
-	crashed   bool
+	// aborted is set if the migration from level 5 comes before the commit.
+	aborted   bool
 	producers []*kgo.Client
 	// rounds counts the calls of begin. open and committed are the values in each topic.
 	rounds          int
@@ -67,7 +66,7 @@ type mixedTransactions struct {
 // begin uses new transactional ids, so that the coordinators differ between the rounds.
 func (m *mixedTransactions) begin() {
 	t := m.c.t
-	m.rounds, m.producers, m.open, m.crashed = m.rounds+1, nil, nil, false
+	m.rounds, m.producers, m.open, m.aborted = m.rounds+1, nil, nil, false
 	for i, versions := range []*kversion.Versions{kversion.Stable(), kversion.V3_7_0()} {
 		id := fmt.Sprint("mixed-", m.rounds, "-", i)
 		cl := m.c.client(kgo.TransactionalID(id), kgo.TransactionTimeout(15*time.Minute), kgo.MaxVersions(versions))
@@ -86,25 +85,21 @@ func (m *mixedTransactions) begin() {
 func (m *mixedTransactions) commit() {
 	c, ctx, before := m.c, m.c.t.Context(), m.clicksEnd()
 	for _, cl := range m.producers {
-		if err := cl.EndTransaction(ctx, kgo.TryCommit); m.crashed {
-			require.Regexp(c.t, "TRANSACTION_ABORTABLE|PRODUCER_FENCED", err, "the release had not synced the clicks")
-			_ = cl.EndTransaction(ctx, kgo.TryAbort) // The coordinator has already aborted that of a fenced producer.
+		if m.aborted {
+			c.requireAborted(cl)
 		} else {
-			require.NoError(c.t, err)
+			require.NoError(c.t, cl.EndTransaction(ctx, kgo.TryCommit))
 		}
 		cl.Close()
 	}
-	if !m.crashed {
+	if !m.aborted {
 		m.committed = append(m.committed, m.open...)
 	}
 	c.eventually(func(t *assert.CollectT) {
 		require.ElementsMatch(t, m.committed, values(c.read("payments", true)))
 		require.ElementsMatch(t, m.committed, values(c.read("clicks", true)))
-		// Each producer has its own marker. At level 5, a sync marker precedes it, whichever version coordinates.
-		if markers := int(m.clicksEnd() - before); m.syncMarkers {
-			require.GreaterOrEqual(t, markers, 2*len(m.producers))
-		} else {
-			require.Equal(t, len(m.producers), markers)
+		if c.founder != fifth.binary { // That release adds sync markers.
+			require.EqualValues(t, len(m.producers), m.clicksEnd()-before, "each producer has one marker")
 		}
 	})
 }

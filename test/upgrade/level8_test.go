@@ -3,18 +3,13 @@
 package upgrade
 
 import (
-	"bytes"
 	"fmt"
-	"os"
-	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/kbroker/kbroker/test/compat/kafka"
 )
 
 // hasLevel8 reports whether a binary protects topics against deletion.
@@ -54,27 +49,8 @@ func TestDatesOfIdleTopicsHoldUpNoErasure(t *testing.T) {
 		c.write(topic, 0, "dave")
 		c.run("config alter topic %s --set max.compaction.lag.ms=31536000000", topic) // Otherwise the tombstone would stay for readers.
 	}
-	for _, binary := range []string{eighth.binary, current} {
-		c.awaitRecords("disk", "alice=", "carol=carol", "dave=dave")
-		c.awaitRecords("bucket", "carol=carol", "dave=dave")
-		c.restart(binary)
-	}
-}
-
-// Release 0.8.0 neither asks for a source that has compacted as far, nor says how far it has. Repairs work in both directions all the same.
-func TestRepairOfACompactedLogBetweenReleases(t *testing.T) {
-	c := start(t, eighth.binary, 2)
-	c.run("topic create table --partitions 1 --replication-factor 2 --config cleanup.policy=compact")
-	c.deleteAlice("table")
-	c.run("compaction run table --wait --timeout %v", patience)
-	c.stop(c.Nodes()[0])
-	c.start(current, c.Nodes()[0])
-	c.AwaitInSync()
-	for _, n := range c.Nodes() {
-		c.damage(n, "table", "carol")
-		require.Contains(t, c.run("scrub table --timeout %v", patience), "1 repaired")
-	}
-	c.awaitRecords("table", "bob=bob", "alice=", "carol=carol")
+	c.awaitRecords("disk", "alice=", "carol=carol", "dave=dave")
+	c.awaitRecords("bucket", "carol=carol", "dave=dave")
 }
 
 func (c *cluster) deleteAlice(topic string) {
@@ -93,16 +69,4 @@ func (c *cluster) awaitRecords(topic string, want ...string) {
 		}
 		require.Equal(t, want, got, topic)
 	})
-}
-
-// damage changes a text in the first segment of a topic's first partition.
-func (c *cluster) damage(n *kafka.Node, topic, text string) {
-	path := filepath.Join(n.LogDir(), topic+"-0", "00000000000000000000.log")
-	data, err := os.ReadFile(path)
-	require.NoError(c.t, err)
-	f, err := os.OpenFile(path, os.O_WRONLY, 0)
-	require.NoError(c.t, err)
-	defer f.Close()
-	_, err = f.WriteAt([]byte("?"), int64(bytes.Index(data, []byte(text))))
-	require.NoError(c.t, err)
 }

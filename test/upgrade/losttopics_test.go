@@ -181,21 +181,6 @@ func TestLostTopicThatNoSnapshotHas(t *testing.T) {
 	c.requireHealthy()
 }
 
-// An old controller can still hand a name out twice while upgraded brokers serve the first topic.
-func TestTopicIsLostDuringTheUpgrade(t *testing.T) {
-	c := prepare(t, first.binary, 2)
-	controller, broker := c.splitRoles()
-	c.start(first.binary, controller, broker)
-	c.stop(broker)
-	c.start(current, broker)
-	older := victim + "-recovered-" + c.loseTopic().String()
-	c.takeName()
-	require.DirExists(t, filepath.Join(broker.LogDir(), older+"-0"))
-	c.stop(controller)
-	c.start(current, controller)
-	require.Equal(t, map[string][]string{victim: newValues, older: oldValues}, c.family())
-}
-
 func TestTenThousandTopics(t *testing.T) {
 	const count = 10000
 	c := start(t, current, 1, "log.retention.check.interval.ms=300000")

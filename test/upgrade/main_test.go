@@ -23,7 +23,7 @@ import (
 	"github.com/kbroker/kbroker/test/internal/kit"
 )
 
-// release is a version whose data, messages and interfaces every later one has to keep working.
+// release is a version whose data every later one has to open.
 type release struct {
 	name, commit string
 	// level is the highest kbroker.version that it supports.
@@ -44,6 +44,8 @@ var (
 	ninth    = &release{name: "d11461ba", commit: "d11461bab533a9473fd9765c8ab506aee0a177d8", level: 8}
 	tenth    = &release{name: "233696a4", commit: "233696a40daf118321af8b9fca1d8cde2db2188f", level: 8}
 	releases = []*release{first, second, third, fourth, fifth, sixth, seventh, eighth, ninth, tenth}
+	// last is the only release that serves beside this tree, and that a cluster can roll back to.
+	last = releases[len(releases)-1]
 	// shortReleases are the only ones that -short builds, because each build takes minutes.
 	shortReleases = []*release{first, third, eighth, tenth}
 )
@@ -52,6 +54,8 @@ func (r *release) isLeftOut() bool { return testing.Short() && !slices.Contains(
 
 // hasLatestLevel reports whether this tree has added no feature level since the release.
 func (r *release) hasLatestLevel() bool { return r.level == int(metadata.LatestLevel) }
+
+func (r *release) needsMigration() bool { return r.level < int(metadata.OldestServedLevel) }
 
 // forEachRelease runs a subtest for each release. With -short it takes only the oldest and the newest.
 func forEachRelease(t *testing.T, test func(t *testing.T, r *release)) {
@@ -134,6 +138,8 @@ type cluster struct {
 	t *testing.T
 	// founder is the binary with which the cluster began.
 	founder string
+	// syncsByDefault is set once kbroker.version has been raised to 9.
+	syncsByDefault bool
 	// uploaded and lastSchemaID are what useLevel3 has added.
 	uploaded     []string
 	lastSchemaID int

@@ -21,7 +21,7 @@ import (
 
 // The release opens a log with a durable point and half-written indexes, truncates below that point, and writes other records there.
 func TestRollbackTruncatesBelowADurablePoint(t *testing.T) {
-	r := releases[len(releases)-1]
+	r := last
 	c := start(t, r.binary, 3, "log.flush.offset.checkpoint.interval.ms=300", "log.index.interval.bytes=4", "min.insync.replicas=1",
 		"unclean.leader.election.enable=true", "broker.session.timeout.ms=3000")
 	upgraded, other := c.Nodes()[0], c.Nodes()[1]

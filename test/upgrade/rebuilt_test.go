@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Release 0.7.0 gives up an absent replica of a user's topic by itself. That broker returns after the upgrade, at level 7, and has lost
+// Release 0.7.0 gives up an absent replica of a user's topic by itself. That broker returns after the upgrade, and has lost
 // its checkpoints. Its old log has a value whose tombstone is gone.
 func TestReplicaThatWasGivenUpReturnsAfterTheUpgrade(t *testing.T) {
 	c := start(t, seventh.binary, 3)

@@ -141,7 +141,11 @@ func (c *cluster) capture() (s state) {
 	require.NoError(t, err)
 	require.Len(t, offsets, 1)
 	note(offsets.Sorted())
-	transactions, err := adm.DescribeTransactions(ctx, "committed", "aborted", "open")
+	ids := []string{"committed", "aborted"}
+	if c.founder != fifth.binary { // The migration from level 5 ends it.
+		ids = append(ids, "open")
+	}
+	transactions, err := adm.DescribeTransactions(ctx, ids...)
 	require.NoError(t, err)
 	for _, x := range transactions.Sorted() {
 		require.NoError(t, x.Err)
@@ -158,10 +162,16 @@ func (c *cluster) capture() (s state) {
 	return s
 }
 
-// requireState fails unless the cluster is as it was.
+// requireState fails unless the cluster is as it was. Only the default of flush.messages changes, with kbroker.version 9.
 func (c *cluster) requireState(want state) {
 	c.t.Helper()
-	require.Equal(c.t, want.facts, c.capture().facts)
+	facts := slices.Clone(want.facts)
+	if c.syncsByDefault {
+		for i, fact := range facts {
+			facts[i] = strings.Replace(fact, "flush.messages 9223372036854775807 DEFAULT_CONFIG", "flush.messages 1 DEFAULT_CONFIG", 1)
+		}
+	}
+	require.Equal(c.t, facts, c.capture().facts)
 	if hasLevel3(c.founder) {
 		c.useLevel3()
 	}

@@ -11,27 +11,16 @@ import (
 )
 
 // Under 0.6.0, a tombstone is overdue and waits for a replica that does not compact. That replica still serves the value, so the
-// tombstone must outlast its pass by delete.retention.ms, on whichever side of the change of level that pass falls. Then it must go.
-func TestTombstoneWaitsAcrossTheChangeOfLevel(t *testing.T) {
-	t.Run("for a replica", func(t *testing.T) {
-		t.Parallel()
-		c := upgradeWithOverdueTombstones(t)
-		c.finalize(sixth)
-		c.awaitRemoval(c.enableLastCleaner())
-	})
-	t.Run("for the readers", func(t *testing.T) {
-		t.Parallel()
-		c := upgradeWithOverdueTombstones(t)
-		enabled := c.enableLastCleaner()
-		c.finalize(sixth)
-		c.awaitRemoval(enabled)
-	})
+// tombstone must outlast the pass that follows the migration by delete.retention.ms. Then it must go.
+func TestTombstoneWaitsAcrossTheMigration(t *testing.T) {
+	c := upgradeWithOverdueTombstones(t)
+	c.awaitRemoval(c.enableLastCleaner())
 }
 
-// tableRetention is the delete.retention.ms of the topic "table". It is longer than a restart and a change of level take.
+// tableRetention is the delete.retention.ms of the topic "table". It is longer than a restart takes.
 const tableRetention = 15 * time.Second
 
-// upgradeWithOverdueTombstones returns a cluster that runs this tree at level 6. The cleaner of its last node is off.
+// upgradeWithOverdueTombstones returns a cluster that runs this tree. The cleaner of its last node is off.
 func upgradeWithOverdueTombstones(t *testing.T) *cluster {
 	c := prepare(t, sixth.binary, 3)
 	require.NoError(t, c.Nodes()[2].Configure("log.cleaner.enable=false"))
@@ -43,11 +32,8 @@ func upgradeWithOverdueTombstones(t *testing.T) *cluster {
 		require.Equal(t, 1, c.countInTable("deleted"), "only the partition that the last node leads still serves the value")
 	})
 	time.Sleep(tableRetention)
-	for _, n := range c.Nodes() {
-		c.stop(n)
-		c.start(current, n)
-		c.AwaitInSync()
-	}
+	c.restart(current)
+	c.AwaitInSync()
 	return c
 }
 

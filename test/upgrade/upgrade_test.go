@@ -11,7 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -19,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/test/compat/kafka"
 	"github.com/kbroker/kbroker/test/internal/healthreport"
 )
@@ -29,8 +29,12 @@ func testOneNode(t *testing.T, r *release) {
 	// Without a list of voters the quorum is a dynamic one, as that of kbroker without arguments.
 	c := start(t, r.binary, 1, "controller.quorum.voters=", smallSnapshots)
 	open := c.populate()
-	before, load := c.capture(), c.startLoad()
-	for _, binary := range []string{current, r.binary, current} {
+	before, load := c.capture(), c.startLoadAcross(r)
+	binaries := []string{current}
+	if r == last {
+		binaries = append(binaries, r.binary, current)
+	}
+	for _, binary := range binaries {
 		c.restart(binary)
 		load.awaitProgress()
 		c.requireState(before)
@@ -49,24 +53,16 @@ func testAfterACrashOfTheRelease(t *testing.T, r *release) {
 	open := c.populate()
 	before := c.capture()
 	c.restart(r.binary) // the first release saves the log start of DeleteRecords only from time to time
-	load := c.startLoad()
+	load := c.startLoadAcross(r)
 	c.Nodes()[0].Kill()
 	c.start(current, c.Nodes()...)
 	load.finish()
-	if r == fifth {
-		c.mixed.crashed = true
-		c.useLevel5()
-		c.finalize(r) // The stored loss epochs stay readable, and no longer count.
-		c.Nodes()[0].Kill()
-		c.start(current, c.Nodes()...)
-	}
 	c.requireState(before)
 	c.commit(open)
 }
 
-func TestRollingUpgrade(t *testing.T) { forReleasesAtOnce(t, testRollingUpgrade) }
-
-func testRollingUpgrade(t *testing.T, r *release) {
+func TestRollingUpgrade(t *testing.T) {
+	r := last
 	c := start(t, r.binary, 3, smallSnapshots)
 	open := c.populate()
 	before, load, nodes := c.capture(), c.startLoad(), c.Nodes()
@@ -106,12 +102,16 @@ func testRollingUpgrade(t *testing.T, r *release) {
 func TestBrokerThatIsNoController(t *testing.T) { forReleasesAtOnce(t, testBrokerThatIsNoController) }
 
 func testBrokerThatIsNoController(t *testing.T, r *release) {
-	c := prepare(t, r.binary, 2, smallSnapshots)
+	c := prepare(t, r.binary, 2, smallSnapshots, shortSession)
 	controller, broker := c.splitRoles()
 	c.start(r.binary, controller, broker)
 	open := c.populate()
 	before := c.capture()
-	for _, binaries := range [][2]string{{r.binary, current}, {current, r.binary}, {current, current}} {
+	steps := [][2]string{{current, current}}
+	if r == last {
+		steps = [][2]string{{r.binary, current}, {current, r.binary}, {current, current}}
+	}
+	for _, binaries := range steps {
 		c.stop(broker)
 		c.stop(controller)
 		controller.SetBinary(binaries[0])
@@ -143,6 +143,7 @@ func TestUpgradeThroughEveryRelease(t *testing.T) {
 			_, err := c.try(binary, "feature upgrade")
 			require.NoError(t, err)
 		})
+		c.syncsByDefault = binary == current
 		c.requireState(before)
 	}
 	c.restart(current)
@@ -162,7 +163,7 @@ func (c *cluster) splitRoles() (controller, broker *kafka.Node) {
 // finishUpgrade raises the features and tries the release on a node again. Only a new feature level may lock it out.
 func (c *cluster) finishUpgrade(from *release, n *kafka.Node) {
 	if !from.hasLatestLevel() {
-		c.finalize(from)
+		c.finalize()
 		c.requireDowngradeRefused(n)
 		return
 	}
@@ -184,23 +185,16 @@ func (c *cluster) awaitHealthy() healthreport.Report {
 	return healthreport.Parse(out)
 }
 
-// finalize raises the features, and checks that this is what lets new records in.
-func (c *cluster) finalize(from *release) {
-	user := []kadm.UpsertSCRAM{{User: "u", Mechanism: kadm.ScramSha256, Iterations: 4096, Password: "secret"}}
-	if from.level == 0 {
-		refused, err := c.admin().AlterUserSCRAMs(c.t.Context(), nil, slices.Clone(user)) // the call fills in the salt
-		require.NoError(c.t, err)
-		require.Contains(c.t, refused["u"].ErrMessage, "kbroker feature upgrade")
-	}
+// finalize raises the features. Neither an upgrade nor a migration does that by itself.
+func (c *cluster) finalize() {
 	require.NoError(c.t, c.awaitHealthy().Check("upgrade-not-finalized", "kbroker feature upgrade"))
 	c.eventually(func(t *assert.CollectT) { // a controller that has just started may not have reported yet
 		out, err := c.try(current, "feature upgrade")
 		require.NoError(t, err)
-		require.Contains(t, out, fmt.Sprint("changed kbroker.version from ", from.level))
+		require.Contains(t, out, fmt.Sprint("changed kbroker.version from ", metadata.OldestServedLevel))
 	})
-	if c.mixed != nil {
-		c.mixed.syncMarkers = false
-	}
+	c.syncsByDefault = true
+	user := []kadm.UpsertSCRAM{{User: "u", Mechanism: kadm.ScramSha256, Iterations: 4096, Password: "secret"}}
 	created, err := c.admin().AlterUserSCRAMs(c.t.Context(), nil, user)
 	require.NoError(c.t, errors.Join(err, created.Error()))
 }
@@ -240,10 +234,14 @@ func checksums(t *testing.T, dir string) map[string]uint32 {
 	return sums
 }
 
-// commit ends the transaction that was begun under the release.
+// commit ends the transaction that was begun under the release. A migration from level 5 has aborted it.
 func (c *cluster) commit(open *kgo.Client) {
-	require.NoError(c.t, open.EndTransaction(c.t.Context(), kgo.TryCommit))
-	c.eventually(func(t *assert.CollectT) {
-		require.Equal(t, []string{"committed", "open"}, values(c.read("transactions", true)))
-	})
+	want := []string{"committed"}
+	if c.founder == fifth.binary {
+		c.requireAborted(open)
+	} else {
+		require.NoError(c.t, open.EndTransaction(c.t.Context(), kgo.TryCommit))
+		want = append(want, "open")
+	}
+	c.eventually(func(t *assert.CollectT) { require.Equal(t, want, values(c.read("transactions", true))) })
 }

@@ -20,19 +20,27 @@ func (p *Pool) DoIfSupported(
 func (p *Pool) DoAtIfSupported(
 	ctx context.Context, node int32, address, feature string, level int16, req kmsg.Request,
 ) (kmsg.Response, error) {
+	if err := p.CheckSupport(ctx, node, address, feature, level); err != nil {
+		return nil, err
+	}
+	return p.DoAt(ctx, node, address, req)
+}
+
+// CheckSupport asks a node whether it supports a level of a feature. If it does not, the error wraps ErrUnsupported.
+func (p *Pool) CheckSupport(ctx context.Context, node int32, address, feature string, level int16) error {
 	ask := &kmsg.ApiVersionsRequest{Version: 4, ClientSoftwareName: "kbroker", ClientSoftwareVersion: "1"}
 	resp, err := p.DoAt(ctx, node, address, ask)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	versions := resp.(*kmsg.ApiVersionsResponse)
 	if code := versions.ErrorCode; code != 0 && code != kerr.UnsupportedVersion.Code {
-		return nil, kerr.ErrorForCode(code)
+		return kerr.ErrorForCode(code)
 	}
 	for _, f := range versions.SupportedFeatures {
 		if f.Name == feature && f.MaxVersion >= level {
-			return p.DoAt(ctx, node, address, req)
+			return nil
 		}
 	}
-	return nil, fmt.Errorf("%w: it needs %s %d", ErrUnsupported, feature, level)
+	return fmt.Errorf("%w: it needs %s %d", ErrUnsupported, feature, level)
 }

@@ -179,6 +179,10 @@ func (b *Observer) load(ctx context.Context, index int64, epoch int32) error {
 	if at := (position{uint64(index), uint64(epoch)}); s.position != at {
 		return fmt.Errorf("snapshot of %v where %v was announced: %w", s.position, at, ErrCorrupt)
 	}
+	if b.Image().UnderKRaft() && s.image.NeedsMigration() { // The broker has opened its logs, so it cannot wait (migration.U1).
+		return fmt.Errorf("controllers of an earlier release have replaced Apache Kafka's, at %s %d: upgrade them, and start this node again",
+			metadata.FeatureKbrokerVersion, s.image.Feature(metadata.FeatureKbrokerVersion))
+	}
 	b.o.Logger.Info("read a snapshot of the cluster metadata", zap.Int64("index", index), zap.Int("bytes", len(data)))
 	b.set(s.image, metadata.Diff(b.Image(), s.image))
 	return nil

@@ -102,6 +102,15 @@ func (q *Quorum) Resign(ctx context.Context) error {
 	return q.call(ctx, func() { q.transferLeadership(raft.None) })
 }
 
+// ResignTo is Resign with a chosen successor.
+func (q *Quorum) ResignTo(ctx context.Context, voter model.MemberID) error {
+	return q.call(ctx, func() {
+		if q.loop.soft.RaftState == raft.StateLeader {
+			q.loop.node.TransferLeader(uint64(voter))
+		}
+	})
+}
+
 // transferLeadership transfers leadership to the most up-to-date active voter other than except.
 func (q *Quorum) transferLeadership(except uint64) {
 	l := &q.loop

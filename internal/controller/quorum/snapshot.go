@@ -70,6 +70,11 @@ func encodeSnapshot(s *snapshot, emit func(frame []byte) error) error {
 			}
 		}
 	}
+	if s.image.Feature(metadata.FeatureKbrokerVersion) == metadata.OldestServedLevel {
+		// A voter that was absent during the migration may get this snapshot in place of that entry (migration.U4).
+		lockOut := s.image.LockOut()
+		part, total = append(part, lockOut...), total+uint64(len(lockOut))
+	}
 	if len(part) > 0 {
 		if err := flushPart(); err != nil {
 			return err

@@ -80,7 +80,7 @@ func New(o Options) (p *Plane, err error) {
 			return p.partitionCount(model.TransactionStateTopic, config().Transactions.TopicPartitions)
 		},
 		Version: func() int16 { return p.Broker.Image().Feature(metadata.FeatureTransactionVersion) },
-		Led:     o.led(model.TransactionStateTopic), PreferredLeader: o.preferredLeader(model.TransactionStateTopic),
+		Led:     o.led(model.TransactionStateTopic), PreferredLeader: o.preferredLeader(model.TransactionStateTopic), LossEpoch: o.transactionLossEpoch,
 	})
 	router.Client = txncoord.NewClient(txncoord.ClientOptions{
 		NodeID: b.NodeID, Local: p.Transactions, Leaders: router, Peers: o.Peers, Timeout: func() time.Duration { return config().Sockets.RequestTimeout },
@@ -113,6 +113,15 @@ func (o *Options) led(topic string) func() []int32 {
 		}
 		return led
 	}
+}
+
+// transactionLossEpoch implements txncoord.Options.LossEpoch.
+func (o *Options) transactionLossEpoch(partition int32) int32 {
+	p := o.Image().Partition(model.TopicPartition{Topic: model.TransactionStateTopic, Partition: partition})
+	if p == nil {
+		return 0
+	}
+	return p.Integrity.Value().LossEpoch
 }
 
 // preferredLeader returns a function that gives the first replica of a partition of an internal topic.

@@ -72,10 +72,7 @@ func ControllerAddress(node *config.Node) string {
 func Explain(node *config.Node, c *Contents) string {
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
-	level, store := max(metadata.LevelRecovery, c.Image.Feature(metadata.FeatureKbrokerVersion)), c.store()
-	if store != "" {
-		level = max(level, metadata.LevelTierAccess)
-	}
+	level, store := max(metadata.OldestServedLevel, c.Image.Feature(metadata.FeatureKbrokerVersion)), c.store()
 	line("Node %d leaves cluster %s. The recovered cluster gets a new id and %s %d or higher.",
 		node.ID, c.ClusterID, metadata.FeatureKbrokerVersion, level)
 	if store != "" {
@@ -101,7 +98,7 @@ func Explain(node *config.Node, c *Contents) string {
 		line("    The metadata log here is damaged: %v", c.Damage)
 	}
 	line("    Topics that the metadata lack are made again from their partitions, with unlimited retention.")
-	if node.Controller && (level >= metadata.LevelRecordErasure || c.Image.ClusterID() == "") {
+	if node.Controller {
 		line("  - The newest requests of kbroker record erase, if you use it. Some replicas may then serve those records again:\n" +
 			"    repeat the requests, and compare the replicas with kbroker audit --topic.")
 	}

@@ -50,11 +50,7 @@ func (s *seeder) recordCompaction(p *metadata.Partition, logs []heldLog) {
 }
 
 // untrackedRecords marks all topics, because any of them may have lost tombstones that the old image does not tell of.
-// A cluster at a lower level marks them when it is upgraded.
 func (s *seeder) untrackedRecords() (records []metadata.Record) {
-	if !s.Old.TracksRemovals() && len(s.tierRecords()) == 0 {
-		return nil
-	}
 	for t := range s.Old.AllTopics() {
 		if !s.isReplaced(t.Name) {
 			records = append(records, &metadata.UntrackedRecord{TopicID: t.ID})

@@ -80,6 +80,9 @@ func Seed(o SeedOptions) (*metadata.Image, Outcome, error) {
 	}
 	b.SetPosition(metadata.RecoveredOffset(s.Old.Offset()), max(1, s.Old.Epoch())+1)
 	img, _ := b.Build()
+	if img, _, err = img.Apply(img.Migration()); err != nil {
+		return nil, Outcome{}, fmt.Errorf("migrate the metadata of the recovered cluster: %w", err)
+	}
 	lists.SortFunc(s.Lost, model.TopicPartition.Compare)
 	return img, s.Outcome, nil
 }
@@ -297,17 +300,10 @@ func (s *seeder) clusterRecords() []metadata.Record {
 		}
 		cluster := metadata.ConfigResource{Type: metadata.ResourceBroker}
 		records = append(records, &metadata.ConfigRecord{Resource: cluster, Key: "min.insync.replicas", Value: new(cmp.Or(s.MinInSyncReplicas, "1"))})
-	} else if s.Old.Feature(metadata.FeatureKbrokerVersion) == 0 {
-		records = append(records, &metadata.UpgradedRecord{})
+		// The nodes that join may be of the last release.
+		records = append(records, &metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.OldestServedLevel})
 	}
-	level := max(metadata.LevelRecovery, s.Old.Feature(metadata.FeatureKbrokerVersion))
-	if s.hasStore() { // a release below that level would write to the original's store
-		level = max(level, metadata.LevelTierAccess)
-	}
-	records = append(records, &metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: level})
-	if level >= metadata.LevelSchemaRegistry || s.Old.ClusterID() == "" {
-		records = append(records, s.Old.SkipLostSchemaIDs(s.Now))
-	}
+	records = append(records, s.Old.SkipLostSchemaIDs(s.Now))
 	if s.Founder == nil {
 		return append(records, &metadata.FeatureRecord{Name: metadata.FeatureKRaftVersion})
 	}

@@ -68,7 +68,7 @@ func TestSeedReconcilesLogsAndMetadata(t *testing.T) {
 
 	require.NotEqual(t, "old", img.ClusterID())
 	require.Equal(t, []string{"old"}, img.History().Ancestors)
-	require.Equal(t, metadata.LevelRecovery, img.Feature(metadata.FeatureKbrokerVersion))
+	require.Equal(t, metadata.OldestServedLevel, img.Feature(metadata.FeatureKbrokerVersion))
 	require.Equal(t, 3, img.BrokerCount())
 	for b := range img.Brokers() {
 		require.True(t, b.Fenced)

@@ -41,7 +41,7 @@ func TestSeedKeepsTheTiersThatTheLogsShow(t *testing.T) {
 		require.Equal(t, tier, img.Topic(topic).TierID, topic)
 	}
 	require.Equal(t, "true", img.Config(metadata.ResourceTopic, "restored")["remote.storage.enable"])
-	require.Equal(t, metadata.LevelTierAccess, img.Feature(metadata.FeatureKbrokerVersion))
+	require.Equal(t, metadata.OldestServedLevel, img.Feature(metadata.FeatureKbrokerVersion))
 	require.True(t, img.TierStore().ReadOnly())
 	require.Equal(t, []*metadata.TierDeletion{old.TierDeletion(uuid(2))}, slices.Collect(img.TierDeletions()))
 }

@@ -18,18 +18,22 @@ func Approved(img *metadata.Image) bool {
 
 // Obstacle names the brokers that could not follow kbroker's controllers, and the remedy. It is empty if there are none.
 func Obstacle(img *metadata.Image) string {
-	var ids []string
+	var kafka, earlier []string
 	for b := range img.Brokers() {
 		if img.IsKafkaBroker(b.ID) {
-			ids = append(ids, fmt.Sprint(b.ID))
+			kafka = append(kafka, fmt.Sprint(b.ID))
+		} else if img.UnderKRaft() && !b.Supports(metadata.LatestLevel) {
+			earlier = append(earlier, fmt.Sprint(b.ID))
 		}
 	}
-	if len(ids) == 0 {
-		return ""
+	const ifDown = ", or run 'kbroker broker remove ID --force' for a broker that is down. It can return later with kbroker on the same directories"
+	switch {
+	case len(kafka) > 0:
+		return "Apache Kafka is still registered as broker " + strings.Join(kafka, ", ") + ": start kbroker in its place" + ifDown
+	case len(earlier) > 0: // On a split node it would also run the controller, and offer a seed below metadata.OldestServedLevel.
+		return "an earlier release of kbroker is still registered as broker " + strings.Join(earlier, ", ") + ": upgrade it" + ifDown
 	}
-	return "Apache Kafka is still registered as broker " + strings.Join(ids, ", ") +
-		": start kbroker in its place, or run 'kbroker broker remove ID --force' for a broker that is down. " +
-		"It can return later with kbroker on the same directories"
+	return ""
 }
 
 // objection returns why a log does not allow the handover, or an empty string.

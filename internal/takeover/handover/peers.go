@@ -84,6 +84,18 @@ func ask(ctx context.Context, pool *peer.Pool, address string, req private.Hando
 	return o, nil
 }
 
+// checkRelease keeps a waiting controller of an earlier release out of the handover. Its seed would be below metadata.OldestServedLevel,
+// where the running brokers cannot serve.
+func checkRelease(ctx context.Context, pool *peer.Pool, address string) error {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	err := pool.CheckSupport(ctx, peer.AnyNode, address, metadata.FeatureKbrokerVersion, metadata.LatestLevel)
+	if errors.Is(err, peer.ErrUnsupported) {
+		return errors.New("it runs an earlier release of kbroker, and does not count for the majority until it is upgraded")
+	}
+	return err
+}
+
 // stateOf names the result of ask.
 func stateOf(o *offer, err error) string {
 	switch {

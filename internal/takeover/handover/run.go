@@ -64,6 +64,11 @@ func (s *Successor) Run(ctx context.Context, o peer.Options) error {
 func (s *Successor) watch(ctx context.Context, pool *peer.Pool, address string, sightings chan<- sighting) {
 	for logged := ""; ; {
 		o, err := ask(ctx, pool, address, private.HandoverRequest{ClusterID: s.meta.ClusterID, FromVoter: true})
+		if err == nil && o.Stage != Serving {
+			if err = checkRelease(ctx, pool, address); err != nil {
+				o = nil
+			}
+		}
 		select {
 		case sightings <- sighting{address, o, err}:
 		case <-ctx.Done():

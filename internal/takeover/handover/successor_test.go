@@ -114,6 +114,8 @@ func TestObjectionsNameTheirRemedy(t *testing.T) {
 	require.Contains(t, open(t, splitNode(t)).Status().Objection, "run 'kbroker takeover controllers'")
 	fenced := &metadata.RegisterBrokerRecord{ID: 7, Epoch: 2, Fenced: true}
 	require.Contains(t, open(t, splitNode(t, approval, fenced)).Status().Objection, "still registered as broker 7: start kbroker in its place")
+	fenced.Features = []metadata.FeatureRange{{Name: metadata.FeatureKbrokerVersion, Max: 8}}
+	require.Contains(t, open(t, splitNode(t, approval, fenced)).Status().Objection, "an earlier release of kbroker is still registered as broker 7")
 }
 
 func TestOpenRefusesWhatCouldMakeASecondHead(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 func Adopt(img *metadata.Image) (*metadata.Image, error) {
 	extra := append(currentTopicConfigs(img),
 		&metadata.FeatureRecord{Name: metadata.FeatureKRaftVersion},
-		&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelSecurity},
+		&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.OldestServedLevel},
 		&metadata.CountersRecord{LastIncarnation: Incarnation, LastBrokerEpoch: img.Offset()},
 	)
 	b, err := Rebuild(img, func(r metadata.Record) metadata.Record {

@@ -49,7 +49,7 @@ func TestHandoverOfSplitNodesKeepsLeadersAndRules(t *testing.T) {
 		time.Sleep(12 * time.Second) // longer than a session
 		for _, n := range c.Running() {
 			img := n.Node.Parts().Broker.Image()
-			require.Equal(t, metadata.LevelSecurity, img.Feature(metadata.FeatureKbrokerVersion))
+			require.Equal(t, metadata.OldestServedLevel, img.Feature(metadata.FeatureKbrokerVersion))
 			require.Equal(t, before.Topic("t").Partitions[0].LeaderEpoch, img.Topic("t").Partitions[0].LeaderEpoch)
 			require.Equal(t, before.Broker(n.ID).Epoch, img.Broker(n.ID).Epoch)
 			require.GreaterOrEqual(t, img.NextProducerID(), max(1, before.NextProducerID()))

@@ -55,6 +55,7 @@
 //	requests and waiting        coordinator.go, api_*.go
 //	markers                     markersender.go, markerrequest.go
 //	a leader's side of a join   client.go, joinsender.go
+//	after a migration           migrated.go
 //	after a restore             inherited.go
 //
 // # Locks
@@ -77,6 +78,7 @@
 //	txncoord.T6  A transaction that a load has found open is committed only after Options.Fenced has found no later epoch of its
 //	             producer, and is aborted as soon as that finds one (inherited.go).
 //	txncoord.T7  A join shares a request only with joins that are likely to take as long (joinsender.go).
+//	txncoord.T8  An open transaction whose last record is from before Options.LossEpoch is never committed (migrated.go).
 //
 // A comment that begins with "mutant:" marks a line that a test switches off, to show that the rule is needed.
 package txncoord

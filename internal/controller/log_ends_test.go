@@ -42,7 +42,7 @@ func TestAnswerEndsWithItsRegistrationAndIncarnation(t *testing.T) {
 		require.Nil(t, c.logEnd(id), "broker %d", id)
 		require.False(t, c.v.ignoresQueries(id), "broker %d", id)
 	}
-	require.False(t, c.v.reportsLogEnds(9), "it is not registered")
+	require.False(t, c.canReport(9), "it is not registered")
 }
 
 func TestOnlyACurrentAnswerOfTheLeaderCounts(t *testing.T) {

@@ -32,7 +32,8 @@ type Integrity struct {
 	TierFloor int64
 	// Downloaded are the members of the ISR whose disks durably have the whole log, while the topic is leaving its tier.
 	Downloaded []Replica
-	// LossEpoch was written at level 5 of FeatureKbrokerVersion. Nothing acts on it, but stored records have it.
+	// LossEpoch is a leader epoch below which records may have been lost at level 5 of FeatureKbrokerVersion. It counts only in the
+	// transaction topic, where Image.Migration raises it.
 	LossEpoch int32
 	// Rises say when the limits of compaction rose, oldest first.
 	Rises []LimitRise

@@ -8,8 +8,6 @@ const FeatureKbrokerVersion = "kbroker.version"
 
 // The levels of FeatureKbrokerVersion.
 const (
-	// OldestServedLevel is the level of the last release, and the lowest at which a node serves. Anything older is stored data.
-	OldestServedLevel int16 = 8
 	// LevelRemovalRequests adds to a permit the offsets below which clients have asked for the removal of tombstones.
 	LevelRemovalRequests int16 = 9
 	// LevelSyncedByDefault syncs every record unless somebody has opted out, and lets the journal use its second format.

@@ -31,7 +31,7 @@ const (
 	password   = "alice-secret"
 	install    = "sudo dpkg --install /shared/dist/*.deb </dev/null"
 	installOld = "sudo dpkg --install /shared/kbroker_0.7.0_amd64.deb </dev/null"
-	// installLast installs the last release, which is the only one that serves beside this tree.
+	// installLast installs the only release that serves beside this tree.
 	installLast = "sudo dpkg --install /shared/kbroker_0.10.0_amd64.deb </dev/null"
 )
 

@@ -15,7 +15,7 @@ func TestSeedKeepsMissesButDistrustsReleases(t *testing.T) {
 	kept, replaced := model.PartitionID{Topic: uuid(0)}, model.PartitionID{Topic: uuid(1)}
 	removal := metadata.Removal{Below: 5, LeaderEpoch: 1, ReleasedMs: 3, ExposedMs: 2}
 	old, _, err := oldImage(t, "kept", "recreated").Apply([]metadata.Record{
-		&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelGroupHolds},
+		&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.OldestServedLevel},
 		&metadata.RemovalRecord{ID: kept, Removal: removal}, &metadata.RemovalRecord{ID: replaced, Removal: removal},
 	})
 	require.NoError(t, err)

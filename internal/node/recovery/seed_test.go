@@ -68,7 +68,7 @@ func TestSeedReconcilesLogsAndMetadata(t *testing.T) {
 
 	require.NotEqual(t, "old", img.ClusterID())
 	require.Equal(t, []string{"old"}, img.History().Ancestors)
-	require.Equal(t, metadata.LevelRecovery, img.Feature(metadata.FeatureKbrokerVersion))
+	require.Equal(t, metadata.OldestServedLevel, img.Feature(metadata.FeatureKbrokerVersion))
 	require.Equal(t, 3, img.BrokerCount())
 	for b := range img.Brokers() {
 		require.True(t, b.Fenced)
@@ -82,7 +82,7 @@ func TestSeedReconcilesLogsAndMetadata(t *testing.T) {
 // Broker 1 has never been in sync.
 func TestNewCopyDoesNotStandInForATable(t *testing.T) {
 	old, _, err := oldImage(t, "plain", "table", "unlisted").Apply([]metadata.Record{
-		&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelRemovalWaits},
+		&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.OldestServedLevel},
 		&metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.ResourceTopic, Name: "table"}, Key: "cleanup.policy", Value: new("compact")},
 	})
 	require.NoError(t, err)

@@ -65,10 +65,8 @@ func TestWhatACommitStoresAboutAGroup(t *testing.T) {
 		"a rewind after a miss": {move(30, 20), Reading{MissedMs: 1}, Reading{MissedMs: 1, Doubtful: true, RewoundMs: 700, RewoundFrom: 30}},
 		"a rewind after resuming": {move(30, 20), Reading{MissedMs: 1, Resumed: true},
 			Reading{MissedMs: 1, Resumed: true, RewoundMs: 700, RewoundFrom: 30}},
-		"late again":                {late, Reading{LateMs: 1, LateFrom: 10}, Reading{LateMs: 700, LateFrom: 10}},
-		"late at a lower offset":    {late, Reading{LateMs: 1, LateFrom: 30}, Reading{LateMs: 700, LateFrom: 20}},
-		"a rewind in an old format": {Commit{From: 30, To: 20, NowMs: 700}, Reading{}, Reading{}},
-		"resuming in an old format": {Commit{From: 20, To: 30, NowMs: 700}, Reading{MissedMs: 1}, Reading{MissedMs: 1}},
+		"late again":             {late, Reading{LateMs: 1, LateFrom: 10}, Reading{LateMs: 700, LateFrom: 10}},
+		"late at a lower offset": {late, Reading{LateMs: 1, LateFrom: 30}, Reading{LateMs: 700, LateFrom: 20}},
 	} {
 		require.Equal(t, c.want, GroupRules{}.Committed(c.before, c.commit, Removed{}), name)
 	}

@@ -133,6 +133,9 @@ func TestReplicaThatMissedATombstoneForgetsTheKey(t *testing.T) {
 				c.await("the tombstone goes", func() bool { return !leader.holds("t", "deleted") })
 				away.shutDown(true)
 				if away.fs = backup; handOver {
+					// The leader must forget the follower's progress. It would store that, and the disk would then count as one that went back.
+					leader.shutDown(true)
+					leader.start()
 					c.handOver()
 				}
 				away.start()

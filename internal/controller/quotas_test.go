@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/security/quota"
 )
 
@@ -35,10 +34,6 @@ func TestAlterClientQuotasRefusals(t *testing.T) {
 		require.Equal(t, answer{42, ip + " is not a valid IP or resolvable host."}, w.alterQuotas(quotaEntry("ip", &ip, "connection_creation_rate", 1)))
 	}
 	require.Equal(t, answer{42, "Ignoring duplicate entity"}, w.alterQuotas(valid, valid))
-	require.Zero(t, w.v.img.Quotas().Len())
-
-	w.v.img = metadata.Empty() // level 0
-	require.Contains(t, w.alterQuotas(valid).text, "kbroker feature upgrade")
 	require.Zero(t, w.v.img.Quotas().Len())
 }
 

@@ -229,7 +229,7 @@ func (r *rig) garbage() (keys []string) {
 	m.Doomed = nil
 	live := m.Names()
 	for _, key := range r.bucket.Keys("") {
-		if id, _ := manifest.ParseID(path.Base(key)); key != manifest.Key(testID) && !live[id] {
+		if id, _ := manifest.ParseID(path.Base(key)); key != manifest.Key(testID) && key != manifest.StartKey(testID) && !live[id] {
 			keys = append(keys, key)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 
 func TestNextPassIsShownBeforeTheTombstoneHasAPermit(t *testing.T) {
 	withLog(t, dayLag, func(t *testing.T, l *fakeLog) {
-		l.handOver()
+		l.listed.Store(true)
 		l.deleteKey()
 		require.EqualValues(t, 1, l.tombstonesAfter(day+time.Hour))
 		s := l.replica.c.States(nil)[0]

@@ -14,7 +14,7 @@ import (
 	"github.com/kbroker/kbroker/protocol/record"
 )
 
-// list adds one offset to the erased records. handOver must precede it.
+// list adds one offset to the erased records.
 func (l *fakeLog) list(offset int64) eraser.Query {
 	request := erased.Request{ID: model.UUID{1, byte(offset)}, Ranges: []erased.Range{{First: offset, Last: offset}}}
 	l.controller.apply(metadata.NewEraseRecord(l.replica.id(), request))
@@ -45,7 +45,7 @@ var withoutCleaner = []string{"log.cleaner.enable=false"}
 
 func TestRecordsAreErasedUnaskedAndThenCostNothing(t *testing.T) {
 	withLog(t, withoutCleaner, func(t *testing.T, l *fakeLog) {
-		l.handOver()
+		l.listed.Store(true)
 		l.write(time.Now(), []byte("secret"))
 		l.write(time.Now(), []byte("v"))
 		require.Nil(t, l.replica.eraser.Load())
@@ -67,7 +67,7 @@ func TestRecordsAreErasedUnaskedAndThenCostNothing(t *testing.T) {
 // compaction.K12
 func TestAFullDiskIsNamedAndCompactionWaitsForTheErasure(t *testing.T) {
 	withLog(t, nil, func(t *testing.T, l *fakeLog) {
-		l.handOver()
+		l.listed.Store(true)
 		l.write(time.Now(), []byte("v"))
 		l.write(time.Now(), []byte("secret"))
 		l.writeKey(record.Options{}, time.Now(), "next", []byte("v"))
@@ -102,7 +102,7 @@ func TestOnlyAConfirmedLogStartIsEmptied(t *testing.T) {
 
 func TestRereadingFindsARecordThatTheProgressHides(t *testing.T) {
 	withLog(t, withoutCleaner, func(t *testing.T, l *fakeLog) {
-		l.handOver()
+		l.listed.Store(true)
 		l.deleteKey()
 		unerased, _, err := l.p.ReadVerified(0, 2, 1<<20)
 		require.NoError(t, err)

@@ -97,7 +97,7 @@ func withLog(t *testing.T, settings []string, fn func(*testing.T, *fakeLog)) {
 		var warnings zapcore.Core
 		warnings, l.warnings = observer.New(zap.WarnLevel)
 		l.controller.l = l
-		l.controller.image.Store(underKRaft())
+		l.controller.image.Store(l.ownImage())
 		c := New(Options{NodeID: 1, Image: l.controller.image.Load, Applied: l.controller.image.Load, Controller: &l.controller,
 			Config: func() *config.Config { return cfg }, Logger: zap.New(warnings), Loops: &loop.Group{},
 			BrokerEpoch: func() int64 { return 1 }, Lookup: func(model.UUID, int32) (*Replica, error) { return l.replica, nil },

@@ -26,7 +26,7 @@ func TestIdleLogIsLeftAloneAndCostsNothing(t *testing.T) {
 // compaction.K1, S1
 func TestLogThatKeepsItsTombstonesCostsNothing(t *testing.T) {
 	withLog(t, nil, func(t *testing.T, l *fakeLog) {
-		l.handOver()
+		l.listed.Store(true)
 		l.deleteKey()
 		l.replica.Force(2)
 		l.listed.Store(false) // The periodic warnings look at every listed replica.
@@ -114,7 +114,7 @@ func TestBusyLogIsLeftAloneUntilTheNextCheck(t *testing.T) {
 func TestLastTombstoneAndItsMarkerStayUntilARecordFollows(t *testing.T) {
 	for markers := range int64(2) {
 		withLog(t, []string{distantDeadline}, func(t *testing.T, l *fakeLog) {
-			l.handOver()
+			l.listed.Store(true)
 			l.write(time.Now(), nil)
 			l.writeKey(record.Options{Idempotent: true, Transactional: markers > 0, ProducerID: 1}, time.Now(), "last", nil)
 			for range markers {

@@ -38,13 +38,20 @@ func (c *fakeController) Forward(_ context.Context, req kmsg.Request) (kmsg.Resp
 	return &private.ReleaseTombstonesResponse{ErrorCodes: []int16{0}}, nil
 }
 
+// ownImage has the log's topic under kbroker's controllers. The topic is older than the permits, as after a takeover.
+func (l *fakeLog) ownImage() *metadata.Image {
+	img, _, err := metadata.Empty().Apply([]metadata.Record{&metadata.ClusterRecord{ClusterID: "c"}, &metadata.TopicRecord{Name: "t", ID: l.TopicID()},
+		&metadata.PartitionRecord{TopicID: l.TopicID(), State: metadata.Partition{Leader: 1, Replicas: []int32{1}, ISR: []int32{1},
+			Incarnations: []int64{1}, Directories: []model.UUID{{}}}}, &metadata.UntrackedRecord{TopicID: l.TopicID()},
+		&metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.ResourceTopic, Name: "t"}, Key: "cleanup.policy", Value: new("compact")}})
+	require.NoError(l.t, err)
+	return img
+}
+
 // handOver replaces Apache Kafka's controllers, so that tombstones need a permit.
 func (l *fakeLog) handOver() {
 	l.listed.Store(true)
-	img, _, err := metadata.Empty().Apply([]metadata.Record{&metadata.ClusterRecord{ClusterID: "c"}, &metadata.TopicRecord{Name: "t", ID: l.TopicID()},
-		&metadata.PartitionRecord{TopicID: l.TopicID(), State: metadata.Partition{Leader: 1, Replicas: []int32{1}, ISR: []int32{1},
-			Incarnations: []int64{1}, Directories: []model.UUID{{}}}}})
-	require.NoError(l.t, err)
+	img := l.ownImage()
 	l.replica.c.ImageApplied(metadata.Diff(l.controller.image.Swap(img), img))
 	time.Sleep(time.Second)
 }
@@ -67,6 +74,7 @@ func (l *fakeLog) tombstonesAfter(d time.Duration) int64 {
 // compaction.K1, compaction.K7
 func TestTombstoneFromBeforeTheHandoverWaitsForTheControllerAndThenCostsNothing(t *testing.T) {
 	withLog(t, dayLag, func(t *testing.T, l *fakeLog) {
+		l.controller.image.Store(underKRaft())
 		l.write(time.Now(), []byte("v"))
 		l.deleteKey()
 		require.EqualValues(t, 1, l.tombstonesAfter(day+time.Hour))
@@ -97,7 +105,7 @@ func TestTombstoneThatTheLeaderHasSupersededWaitsForTheFollowersNextPass(t *test
 		require.EqualValues(t, 1, l.tombstonesAfter(time.Hour))
 		l.write(time.Now(), []byte("v"))
 		l.replica.Update(&metadata.Partition{Leader: 2, LeaderEpoch: 1, Replicas: []int32{1, 2}, Incarnations: []int64{1, 1}})
-		l.handOver()
+		l.listed.Store(true)
 		require.EqualValues(t, 1, l.tombstonesAfter(10*day))
 		require.EqualValues(t, 1, l.rolls.Load())
 
@@ -109,7 +117,7 @@ func TestTombstoneThatTheLeaderHasSupersededWaitsForTheFollowersNextPass(t *test
 // compaction.K8
 func TestWrongClockNeitherSetsNorObeysADeleteHorizon(t *testing.T) {
 	withLog(t, dayLag, func(t *testing.T, l *fakeLog) {
-		l.handOver()
+		l.listed.Store(true)
 		l.deleteKey()
 		l.wrongClock.Store(true)
 		time.Sleep(3 * day)
@@ -130,7 +138,7 @@ func TestWrongClockNeitherSetsNorObeysADeleteHorizon(t *testing.T) {
 // compaction.K8
 func TestWrongClockStopsOnlyWhatDependsOnTime(t *testing.T) {
 	withLog(t, []string{distantDeadline}, func(t *testing.T, l *fakeLog) {
-		l.handOver()
+		l.listed.Store(true)
 		l.wrongClock.Store(true)
 		l.write(time.Now(), []byte("v"))
 		l.deleteKey()

@@ -118,7 +118,9 @@ func TestOnlyTopicsWithEntriesAreSurveyedForADrop(t *testing.T) {
 }
 
 func TestQuestionsAboutRecordsThatAreRefused(t *testing.T) {
-	s := &Service{o: Options{Host: emptyHost{img: metadata.Empty()}}}
+	kafka := metadata.NewBuilder(metadata.Empty())
+	kafka.SetUnderKRaft() // That refuses the questions which pass all other checks.
+	s := &Service{o: Options{Host: emptyHost{img: kafka.Peek()}}}
 	for query, want := range map[string]error{
 		`{"records":{}}`:                             kerr.InvalidRequest,
 		`{"records":{},"topics":["t","u"]}`:          kerr.InvalidRequest,

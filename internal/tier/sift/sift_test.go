@@ -46,7 +46,7 @@ func TestTombstonesAndMarkersGoOnlyBelowTheLimits(t *testing.T) {
 	assert.Equal(t, rules.Spans{{First: 7, Last: 7, Count: 1, Bytes: 78}}, l.stored.Compaction.Markers)
 	l.remove(9, 9)
 	assert.Equal(t, "c=1 d=1", l.show())
-	assert.Equal(t, rules.Compaction{CleanUpTo: 9, Sifts: c.Sifts}, l.stored.Compaction)
+	assert.Equal(t, rules.Compaction{CleanUpTo: 9, DataEnd: 9, Sifts: c.Sifts}, l.stored.Compaction)
 }
 
 func TestARemovalReadsOnlyTheObjectsThatItChanges(t *testing.T) {

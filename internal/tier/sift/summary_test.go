@@ -164,6 +164,7 @@ func TestAMissingSummaryIsRebuiltWithoutRewritingItsObject(t *testing.T) {
 	l.write("a"+ballast, "b=1")
 	l.sift(l.options())
 	first := l.stored.Objects[0]
+	require.NoError(t, l.store.Delete(t.Context(), l.summaries()))
 	for _, skipped := range []bool{false, true} {
 		l.write("c=1")
 		assert.Equal(t, skipped, l.sift(l.options()).BytesRead < first.DataBytes)

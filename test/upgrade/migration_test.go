@@ -6,7 +6,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"strings"
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -76,9 +76,11 @@ func TestUpgradedNodesWaitWhileAnEarlierReleaseRuns(t *testing.T) {
 	nodes := c.Nodes()
 	c.run("topic create t --partitions 1 --replication-factor 3")
 	c.write("t", 0, "a")
+	// The node follows the metadata log, and every start renews the two files that say which node it is. The release reads those below.
+	renewed := regexp.MustCompile(`/__cluster_metadata-0/|/data/(meta\.properties|kbroker-identity)$`)
 	ownData := func(n *kafka.Node) map[string]uint32 {
 		sums := checksums(t, n.LogDir())
-		maps.DeleteFunc(sums, func(path string, _ uint32) bool { return strings.Contains(path, "__cluster_metadata-0") })
+		maps.DeleteFunc(sums, func(path string, _ uint32) bool { return renewed.MatchString(path) })
 		return sums
 	}
 
@@ -130,7 +132,9 @@ func TestTransactionsThatWereOpenAtLevel5AreAborted(t *testing.T) {
 	c.restart(last.binary)
 	c.restart(current)
 	require.NoError(t, later.EndTransaction(t.Context(), kgo.TryCommit), "a transaction from after the migration outlasts restarts")
-	c.awaitValues("transactions", "committed", "later")
+	c.eventually(func(t *assert.CollectT) {
+		require.Equal(t, []string{"committed", "later"}, values(c.read("transactions", true)))
+	})
 }
 
 // requireAborted fails if a producer can commit its open transaction.

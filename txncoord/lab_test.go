@@ -40,13 +40,12 @@ type world struct {
 	// written are the markers that partitions have taken, in order.
 	written  []mark
 	requests int
+	// migratedAt is the answer of Options.LossEpoch.
+	migratedAt int32
 	// hold, when set, makes brokers wait before they write.
 	hold chan struct{}
 	// fenced is Options.Fenced.
 	fenced func(context.Context, int64, int16, []model.TopicPartition) (bool, error)
-	// These are the answers of Options.Durability.
-	syncedOffsets bool
-	lossEpoch     int32
 }
 
 type mark struct {
@@ -148,8 +147,9 @@ func (w *world) start(t *testing.T, leaderEpoch int32) *lab {
 	require.NoError(t, err, "%v", report)
 	core, logs := observer.New(zap.WarnLevel)
 	c, err := New(Options{
-		Log: w.log, Config: cfg.Transactions, Partitions: func() int32 { return 1 }, ProducerIDs: w, Leaders: w, Markers: w, Logger: zap.New(core),
-		Version: func() int16 { w.mu.Lock(); defer w.mu.Unlock(); return w.version }, Fenced: w.fenced, Durability: w,
+		LossEpoch: func(int32) int32 { w.mu.Lock(); defer w.mu.Unlock(); return w.migratedAt },
+		Log:       w.log, Config: cfg.Transactions, Partitions: func() int32 { return 1 }, ProducerIDs: w, Leaders: w, Markers: w, Logger: zap.New(core),
+		Version: func() int16 { w.mu.Lock(); defer w.mu.Unlock(); return w.version }, Fenced: w.fenced,
 	})
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())

@@ -107,9 +107,6 @@ func (b *Broker) publish(d *metadata.Delta, first bool) {
 	if d.HandedOver() {
 		b.leaveKRaft(d.New)
 	}
-	if !first && d.New.TracksIntegrity() && !d.Old.TracksIntegrity() {
-		b.recordProgress()
-	}
 	if shutdownBegins(d) || b.expectsLogEndQueries(d) {
 		b.registration.HeartbeatNow()
 	}
@@ -208,15 +205,6 @@ func (b *Broker) passOn(c *roleChanges) {
 	b.follow(c.newSource...)
 	b.registration.ReportDirs(c.dirUnknown...)
 	b.unannounced = append(b.unannounced, c.leaderships...)
-}
-
-// recordProgress makes the leaders record the progress of compaction when the cluster has become able to store it.
-func (b *Broker) recordProgress() {
-	for r := range b.replicas {
-		if r.compaction != nil {
-			r.compaction.Update(r.State())
-		}
-	}
 }
 
 func (b *Broker) applyRoles(img *metadata.Image, t *metadata.TopicDelta, c *roleChanges) {

@@ -8,7 +8,6 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/broker/logstore"
 	"github.com/kbroker/kbroker/internal/broker/replica"
-	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/replication"
 )
 
@@ -60,10 +59,7 @@ type Peers interface {
 }
 
 // hasExtendedSessions implements replication.Options.ExtendedSessions.
-func (b *Broker) hasExtendedSessions(leader int32) bool {
-	img := b.newest.Load()
-	return img.Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelFollowerSessions && img.Policy().PrivateMessagesWith(leader)
-}
+func (b *Broker) hasExtendedSessions(int32) bool { return b.newest.Load().Policy().PrivateMessages }
 
 // LogChanged implements replication.Follower.
 func (r *hosted) LogChanged(c replication.LogChange) {

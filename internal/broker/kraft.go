@@ -49,6 +49,7 @@ func (b *Broker) leaveKRaft(img *metadata.Image) {
 		}
 		if r.compaction != nil {
 			r.updateTrust(img, img.Partition(r.Name))
+			r.compaction.Update(r.State()) // The controllers can now store its progress.
 			r.compaction.Check()
 		}
 	}

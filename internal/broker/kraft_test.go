@@ -31,8 +31,7 @@ type takeover struct {
 
 func newTakeover(t *testing.T, brokers int32) *takeover {
 	core, logs := observer.New(zap.InfoLevel)
-	// At the next level, the old disks that stand for Kafka's logs here would be copied again instead of verified.
-	c := &takeover{cluster: newClusterAt(t, metadata.LevelGroupHolds, 0), logs: logs}
+	c := &takeover{cluster: newClusterAt(t, metadata.OldestServedLevel, 0), logs: logs}
 	c.log = zap.New(core)
 	c.view = func(img *metadata.Image) *metadata.Image {
 		b := metadata.NewBuilder(img)
@@ -134,6 +133,9 @@ func TestReplicaThatMissedATombstoneForgetsTheKey(t *testing.T) {
 				c.await("the tombstone goes", func() bool { return !leader.holds("t", "deleted") })
 				away.shutDown(true)
 				if away.fs = backup; handOver {
+					// The leader must forget the follower's progress. It would store that, and the disk would then count as one that went back.
+					leader.shutDown(true)
+					leader.start()
 					c.handOver()
 				}
 				away.start()

@@ -22,7 +22,7 @@ func (r *hosted) Location() registration.Location {
 	if replace || r.Stored.Lost() && img.Policy().Incarnations {
 		at.LostIncarnation = r.Stored.Incarnation()
 	}
-	if img.TracksIntegrity() && r.compaction != nil && !r.Is(replica.Retired) {
+	if img.Policy().Integrity && r.compaction != nil && !r.Is(replica.Retired) {
 		at.Report = r.logReport(p)
 	}
 	return at

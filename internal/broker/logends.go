@@ -42,7 +42,7 @@ func (b *Broker) logEnd(q private.LogEndQuery) (end private.LogEnd, ok bool) {
 		end, ok = private.LogEnd{
 			Topic: q.Topic, Partition: q.Partition, LeaderEpoch: state.LeaderEpoch, PartitionEpoch: state.PartitionEpoch,
 			Incarnation: r.Stored.Incarnation(), Offset: o.LogEnd, HighWatermark: o.HighWatermark, Epochs: lastEpochs(r.Log(), o),
-			InDoubt: inDoubt, Unfinished: r.Log().GapsBelow() > o.LogEnd && b.Image().TracksIntegrity(),
+			InDoubt: inDoubt, Unfinished: r.Log().GapsBelow() > o.LogEnd,
 		}, true
 	})
 	return end, ok

@@ -42,7 +42,7 @@ func TestAnswerEndsWithItsRegistrationAndIncarnation(t *testing.T) {
 		require.Nil(t, c.logEnd(id), "broker %d", id)
 		require.False(t, c.v.ignoresQueries(id), "broker %d", id)
 	}
-	require.False(t, c.v.reportsLogEnds(9), "it is not registered")
+	require.False(t, c.canReport(9), "it is not registered")
 }
 
 func TestOnlyACurrentAnswerOfTheLeaderCounts(t *testing.T) {
@@ -109,9 +109,6 @@ func TestWhatAPartitionRemembersOfItsISR(t *testing.T) {
 	require.Equal(t, brokerIDs{1, 3}, c.lastInSync())
 	c.isr = nil
 	require.Empty(t, c.lastInSync(), "nobody can stand in for the removed leader")
-
-	c = situation{leader: 1, isr: brokerIDs{1, 2}, last: brokerIDs{3}, oldBinary: brokerIDs{1}}.change(t)
-	require.Equal(t, brokerIDs{}, c.record().LastKnownELR, "that leader would never report")
 
 	c = situation{last: brokerIDs{1}, former: brokerIDs{2}, ends: endingAt(10, 10, 10)}.change(t)
 	c.old.FormerISR.LogEnd = 20

@@ -47,6 +47,8 @@ type loopState struct {
 	announced map[model.MemberID]*metadata.Controller
 	// levels holds the last report of each member to this leader.
 	levels map[model.MemberID]levelReport
+	// awaited are the nodes that the log has last named as holding up the migration.
+	awaited []int32
 }
 
 // batch is a set of records that was submitted.
@@ -108,7 +110,7 @@ func (c *Controller) syncLeadership(ctx context.Context) error {
 		l.sessions.reset(l.img, time.Now())
 		l.sessions.backdatePredecessor(lead.Before, l.effective.Controller.HeartbeatInterval, time.Now())
 		l.tasks, l.announced = scheduleTasks(l.since), map[model.MemberID]*metadata.Controller{}
-		l.levels = map[model.MemberID]levelReport{}
+		l.levels, l.awaited = map[model.MemberID]levelReport{}, nil
 		c.refreshConfig(true)
 		return c.bootstrap(ctx)
 	}
@@ -180,9 +182,7 @@ func (c *Controller) bootstrap(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("the records that this node was formatted with: %w", err)
 	}
-	if first.Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelRecovery {
-		records = append(records, &metadata.HistoryRecord{ID: model.NewUUID()})
-	}
+	records = append(records, &metadata.HistoryRecord{ID: model.NewUUID()})
 	if first.Feature(metadata.FeatureELRVersion) > 0 {
 		records = append(records, c.taskView().strictISRRecords()...)
 	}
@@ -211,6 +211,10 @@ func (c *Controller) view(who Caller) *view {
 func (c *Controller) serve(ctx context.Context, j *job) reply {
 	if c.loop.epoch < 0 {
 		return reply{err: errNotActive}
+	}
+	if c.migrating() {
+		c.noteSender(j.req)
+		return reply{err: errMigrating}
 	}
 	v := c.view(j.who)
 	if concernsMembers(j.req) {

@@ -322,6 +322,8 @@ func (n *Node) clusterSteps(ctx context.Context) []func() error {
 		n.announce("it is looking for the cluster; start the controllers if they have stopped, and check their addresses in its configuration"),
 		// Until this returns, n.image may be empty or out of date, so every step that decides by the metadata follows it.
 		func() error { return n.joinCluster(ctx) },
+		// Only the metadata tell the level. No log is open yet, so a node that waits here can still go back to its earlier release.
+		func() error { return n.awaitMigration(ctx) },
 		// This reads the broker's previous registration, which register replaces.
 		func() error { return n.o.HostName.Compare(ctx, n.image().Broker(n.o.Config.Node.ID)) },
 		// The metadata name the peers. A node without them would believe that it is alone, and trust any clock.

@@ -98,7 +98,8 @@ func newRig(t *testing.T, disk *memfs.FS, store *memstore.Store, configs string)
 	m := New(Options{
 		NodeID: 1, Store: ownedStore{r.store}, Config: func() *config.Tier { return &r.cfg }, Logger: zap.NewNop(),
 		Image: metadata.Empty, Stamps: noStamps{},
-		Paging: manifest.Paging{Inline: 3, PerPage: 2}, BlockBytes: 100,
+		Reelect: func(context.Context, model.TopicPartition, Reelection) error { return nil },
+		Paging:  manifest.Paging{Inline: 3, PerPage: 2}, BlockBytes: 100,
 		ClockTrusted: func(time.Time) bool { return !r.wrongClock.Load() },
 		RetentionTime: func() time.Time {
 			if r.wrongClock.Load() {
@@ -228,7 +229,7 @@ func (r *rig) garbage() (keys []string) {
 	m.Doomed = nil
 	live := m.Names()
 	for _, key := range r.bucket.Keys("") {
-		if id, _ := manifest.ParseID(path.Base(key)); key != manifest.Key(testID) && !live[id] {
+		if id, _ := manifest.ParseID(path.Base(key)); key != manifest.Key(testID) && key != manifest.StartKey(testID) && !live[id] {
 			keys = append(keys, key)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 
 // A Go program that follows the examples of the last release still compiles, and prints the same.
 func TestExamplesOfTheLastReleaseStillRun(t *testing.T) {
-	r := releases[len(releases)-1]
+	r := last
 	r.install(t)
 	examples.Run(t, filepath.Dir(r.binary), "../..")
 }

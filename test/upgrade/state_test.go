@@ -141,7 +141,11 @@ func (c *cluster) capture() (s state) {
 	require.NoError(t, err)
 	require.Len(t, offsets, 1)
 	note(offsets.Sorted())
-	transactions, err := adm.DescribeTransactions(ctx, "committed", "aborted", "open")
+	ids := []string{"committed", "aborted"}
+	if c.founder != fifth.binary { // The migration from level 5 ends it.
+		ids = append(ids, "open")
+	}
+	transactions, err := adm.DescribeTransactions(ctx, ids...)
 	require.NoError(t, err)
 	for _, x := range transactions.Sorted() {
 		require.NoError(t, x.Err)

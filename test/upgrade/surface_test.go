@@ -31,7 +31,7 @@ var rewrite = flag.Bool("rewrite", false, "record the surface of the last releas
 
 // The commands, flags, JSON fields, configuration keys, metrics, routes and API versions of the last release are all still there.
 func TestReleasedSurfaceStillWorks(t *testing.T) {
-	r := releases[len(releases)-1]
+	r := last
 	file := "testdata/surface-" + r.name + ".txt"
 	if *rewrite {
 		lines := slices.Sorted(maps.Keys(surfaceOf(t, r.binary)))
@@ -294,7 +294,7 @@ func (s surface) addMetrics(t *testing.T, console string) {
 
 // Hidden keys, and metrics that only a fault brings out, stand in the tables that tests hold equal to the code.
 func TestReleasedKeysAndMetricsAreStillDeclared(t *testing.T) {
-	old := releases[len(releases)-1]
+	old := last
 	old.install(t)
 	key, metric := regexp.MustCompile(`(?m)^[^\t]+\t[A-Z]+\t`), regexp.MustCompile("(?m)^\\| `kbroker_\\w+` \\|[^|]*\\|")
 	for file, row := range map[string]*regexp.Regexp{"config/keys/broker.tsv": key, "config/keys/topic.tsv": key, "config/keys/group.tsv": key, "docs/reference/metrics.md": metric} {

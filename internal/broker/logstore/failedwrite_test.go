@@ -89,6 +89,7 @@ func onThinVolume(t *testing.T, test func(*fixture, *Log, *thinVolume)) {
 }
 
 func (f *fixture) reopen(l *Log) *Log {
+	synctest.Wait() // A failed sync starts a job, and Reopen leaves a log with a running job to its next attempt.
 	return f.Reopen(f.t.Context(), []*Log{l}, (&pairWorld{fixture: f}).specs(firstTopic))[0]
 }
 

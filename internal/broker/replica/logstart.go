@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/internal/base/model"
-	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/replication/isr"
 )
 
@@ -35,10 +34,7 @@ func (r *Replica) epochIsOver(leaderEpoch int32) bool {
 func (r *Replica) DoubtLogStart(offset int64) { r.Stored.DoubtLogStart(offset) }
 
 // servesRepairs reports whether a broker can vouch for records whose leader epochs this one does not know.
-func (r *Replica) servesRepairs(id int32) bool {
-	other := r.shared.Image().Broker(id)
-	return other != nil && other.Supports(metadata.LevelRecovery)
-}
+func (r *Replica) servesRepairs(id int32) bool { return r.shared.Image().RunsKbroker(id) }
 
 // compareLogStart settles a leader's doubt with the start of a follower whose log continues into its own. Call it without locks.
 func (r *Replica) compareLogStart(follower, leaderEpoch int32, start int64) {

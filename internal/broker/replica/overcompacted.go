@@ -21,7 +21,7 @@ func (r *Replica) ReplacesIfCompacted(offset int64) (cleanUpTo int64, replaces b
 // replaceable is false for a log whose gaps have other causes, and under controllers that could elect the new copy while it is nearly empty.
 func (r *Replica) replaceable() (cleanUpTo int64, ok bool) {
 	cleanUpTo = r.host.CompactedBelow()
-	return cleanUpTo, r.shared.Image().TracksIntegrity() && (r.Log().Config().CleanupCompact || cleanUpTo > 0)
+	return cleanUpTo, r.shared.Image().Policy().Integrity && (r.Log().Config().CleanupCompact || cleanUpTo > 0)
 }
 
 // Replace implements replication.LogOwner.

@@ -102,7 +102,7 @@ func (r *Replica) RoleChangedLocked(c replica.RoleChange) {
 	case c.Kind == replica.Retired:
 		r.closeLocked()
 	case c.Kind.Leads() || c.Kind == replica.Recovering:
-		unclean := len(p.Integrity.Value().Abandoned) > 0 || !r.s.o.Newest().TracksIntegrity() // Earlier levels do not tell.
+		unclean := len(p.Integrity.Value().Abandoned) > 0
 		t.Lead(tier.Leadership{Epoch: p.LeaderEpoch, Recovering: c.Kind == replica.Recovering, Unclean: unclean, Alone: len(p.Replicas) == 1})
 	default:
 		t.Follow()

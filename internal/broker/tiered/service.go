@@ -77,9 +77,8 @@ func New(ctx context.Context, o Options) *Service {
 	s.Tiers = tier.New(tier.Options{
 		NodeID: o.NodeID, Store: o.Store, Config: s.config, Logger: o.Logger.Named("tier"), Scheduler: o.Loops.Scheduler,
 		ClockTrusted: o.ClockTrusted, RetentionTime: o.RetentionTime, GaveUp: o.GaveUp,
-		Cluster: func() metadata.TierStore { return o.Newest().TierStore() }, Reelect: s.reelect, MayReelect: s.mayReelect,
+		Cluster: func() metadata.TierStore { return o.Newest().TierStore() }, Reelect: s.reelect,
 		Image: o.Newest, Propose: s.propose, Stamps: s.Stamps,
-		WritesLineage: func() bool { return o.Applied().Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelTierLineage },
 	})
 	s.Reader, s.recalls = s.newReader(), s.newRecalls()
 	s.downloads.init(o.Loops)
@@ -136,19 +135,12 @@ func (s *Service) propose(ctx context.Context, r metadata.Record) error {
 	return s.o.ProposeRecord(ctx, r)
 }
 
-func (s *Service) mayReelect() bool {
-	return s.o.Newest().Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelTierAccess
-}
-
 // reelect implements tier.Options.Reelect.
 func (s *Service) reelect(ctx context.Context, tp model.TopicPartition, e tier.Reelection) error {
 	img := s.o.Newest()
 	p := img.Partition(tp)
 	if p == nil || p.Leader != s.o.NodeID || p.LeaderEpoch != e.Epoch || s.o.ProposeRecord == nil {
 		return tier.ErrNotLeader
-	}
-	if !s.mayReelect() {
-		return tier.ErrLevel
 	}
 	want := metadata.Partition{Leader: p.Leader, LeaderEpoch: e.Wanted, PartitionEpoch: p.PartitionEpoch, Recovering: e.Recovering}
 	if !e.RenewFollowers {

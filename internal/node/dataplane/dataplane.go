@@ -74,17 +74,17 @@ func New(o Options) (p *Plane, err error) {
 	}
 	p.Transactions, err = txncoord.New(txncoord.Options{
 		Log: p.Broker.CoordinatorLog(), Config: b.Config.Transactions, ProducerIDs: p.Broker.Registration(),
-		Leaders: router, Markers: router, Fenced: router.fenced, Durability: router, Budget: b.Budget, AdmitID: router.admitID,
+		Leaders: router, Markers: router, Fenced: router.fenced, Budget: b.Budget, AdmitID: router.admitID,
 		Logger: log.Named("transactions"), Scheduler: b.Scheduler, ClockTrusted: b.ClockTrusted, NodeID: b.NodeID, Standalone: b.Config.Node.Standalone,
 		Partitions: func() int32 {
 			return p.partitionCount(model.TransactionStateTopic, config().Transactions.TopicPartitions)
 		},
 		Version: func() int16 { return p.Broker.Image().Feature(metadata.FeatureTransactionVersion) },
-		Led:     o.led(model.TransactionStateTopic), PreferredLeader: o.preferredLeader(model.TransactionStateTopic),
+		Led:     o.led(model.TransactionStateTopic), PreferredLeader: o.preferredLeader(model.TransactionStateTopic), LossEpoch: o.transactionLossEpoch,
 	})
 	router.Client = txncoord.NewClient(txncoord.ClientOptions{
 		NodeID: b.NodeID, Local: p.Transactions, Leaders: router, Peers: o.Peers, Timeout: func() time.Duration { return config().Sockets.RequestTimeout },
-		Batching: func() bool { return o.Image().Feature(metadata.FeatureKbrokerVersion) >= metadata.LevelBatchedJoins },
+		Batching: func() bool { return o.Image().Policy().PrivateMessages },
 	})
 	return p, err
 }
@@ -113,6 +113,15 @@ func (o *Options) led(topic string) func() []int32 {
 		}
 		return led
 	}
+}
+
+// transactionLossEpoch implements txncoord.Options.LossEpoch.
+func (o *Options) transactionLossEpoch(partition int32) int32 {
+	p := o.Image().Partition(model.TopicPartition{Topic: model.TransactionStateTopic, Partition: partition})
+	if p == nil {
+		return 0
+	}
+	return p.Integrity.Value().LossEpoch
 }
 
 // preferredLeader returns a function that gives the first replica of a partition of an internal topic.

@@ -24,5 +24,5 @@
 //	recovery.R4  It reuses no producer id, incarnation number, broker epoch or leader epoch that lost changes may have given out.
 //	recovery.R5  A reported log that is newer than the metadata becomes a replica. It is not deleted, and only R7 sets it aside.
 //	recovery.R6  The old metadata log is kept.
-//	recovery.R7  From kbroker.version 4 on, a log that ends below what another replica has compacted is set aside and copied again.
+//	recovery.R7  A log that ends below what another replica has compacted is set aside and copied again.
 package recovery

@@ -13,7 +13,7 @@ import (
 )
 
 func TestSeedKeepsErasedRecordsUnlessTheirTopicIsReplaced(t *testing.T) {
-	records := []metadata.Record{&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.LevelRecordErasure}}
+	records := []metadata.Record{&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: metadata.OldestServedLevel}}
 	for _, id := range []model.PartitionID{{Topic: uuid(0)}, {Topic: uuid(1)}} {
 		records = append(records, &metadata.DropErasedRecord{ID: id, Floor: erased.Floor{Below: 2}},
 			metadata.NewEraseRecord(id, erased.Request{ID: uuid(7), Ranges: []erased.Range{{First: 5, Last: 5}}}))

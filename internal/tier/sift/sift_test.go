@@ -46,7 +46,7 @@ func TestTombstonesAndMarkersGoOnlyBelowTheLimits(t *testing.T) {
 	assert.Equal(t, rules.Spans{{First: 7, Last: 7, Count: 1, Bytes: 78}}, l.stored.Compaction.Markers)
 	l.remove(9, 9)
 	assert.Equal(t, "c=1 d=1", l.show())
-	assert.Equal(t, rules.Compaction{CleanUpTo: 9, Sifts: c.Sifts}, l.stored.Compaction)
+	assert.Equal(t, rules.Compaction{CleanUpTo: 9, DataEnd: 9, Sifts: c.Sifts}, l.stored.Compaction)
 }
 
 func TestARemovalReadsOnlyTheObjectsThatItChanges(t *testing.T) {
@@ -286,7 +286,7 @@ func amplification(t testing.TB, key func() uint64, objects, batches int) (ratio
 		uploaded += l.upload(math.MaxInt)
 		before := l.store.Counts().BytesPut
 		if a := Assess(l.Current(), &l.config, time.Now()); a.Due(&l.config) {
-			o := l.summarizing()
+			o := l.options()
 			o.ObjectBytes = 4 * l.stored.Objects[len(l.stored.Objects)-1].DataBytes
 			l.sift(o)
 			l.remove(l.stored.End, 0)

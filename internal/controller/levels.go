@@ -36,7 +36,7 @@ func levelReportOf(req *kmsg.UpdateRaftVoterRequest, now time.Time) *levelReport
 // supports reports whether a member of the quorum is this controller, or has lately reported a level.
 func (v *view) supports(m quorum.Replica, level int16) bool {
 	r := v.members.levels[m.Member]
-	return m.ID == v.self.nodeID || r.level >= level && v.now.Sub(r.at) <= levelReportLife
+	return m.ID == v.self.nodeID || (r.level >= level && v.now.Sub(r.at) <= levelReportLife)
 }
 
 // checkLevel refuses a higher kbroker.version unless every member of the quorum can read its records.

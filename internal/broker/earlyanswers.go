@@ -37,7 +37,7 @@ func (w *commitWaits) add(b *Broker, topic string, partition int32) {
 	}
 	open, ended := &w.open, w.ended
 	open.Add(1)
-	if expire := r.OnSettled(end, func(error) { open.Add(-1); ended.Wake() }); expire != nil {
+	if expire := r.OnAnsweredSynced(end, func(error) { open.Add(-1); ended.Wake() }); expire != nil {
 		w.cancels = append(w.cancels, expire)
 	}
 }

@@ -39,7 +39,7 @@ func (op *fetchOp) watchWithoutSession() {
 }
 
 // claim reports whether the caller has become the one that works on the request. Otherwise the goroutine that does will
-// look once more, so nobody ever waits for a request. The claim of an answered request is never given up (replica.R1X).
+// look once more, so nobody ever waits for a request. The claim of an answered request is never given up (replica.R2).
 func (op *fetchOp) claim() bool { return op.claims.Add(1) == 1 }
 
 // Wake lets the request read again. That happens on a goroutine of its own, because the caller is a producer or a

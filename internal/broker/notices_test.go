@@ -78,6 +78,18 @@ func TestEditWorksOutWhatHasMoved(t *testing.T) {
 	}
 }
 
+func TestADeletionThatFailsHalfwayIsAnnounced(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, 1)
+		c.createTopic("t", []int32{1})
+		c.write(3)
+		moved, _ := c.nodes[1].replica("t").Edit(replica.Deleter, model.NoEpoch, func(log *partition.Partition) error {
+			return errors.Join(log.By(removal.Operator("a test")).SetLogStartOffset(1), errDisk)
+		})
+		require.True(t, moved.Any(replica.Deleted))
+	})
+}
+
 func TestCheckpointHearsOfTheHighWatermark(t *testing.T) {
 	run(t, func(t *testing.T) {
 		c := newCluster(t, 2)

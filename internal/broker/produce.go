@@ -20,7 +20,7 @@ import (
 
 // Produce appends to each partition in turn. With acks 0 and 1 it answers after the append, or after the sync if flush.messages requires
 // one. With acks -1 it answers when the high watermark has passed the records, which by default needs their sync on all in-sync replicas.
-// So it does with acks 1 while the broker lacks its lease.
+// While the broker lacks its lease, acks 1 waits for the commit or for the return of the lease (lease.go).
 func (b *Broker) Produce(ctx context.Context, req ProduceRequest, done func([]ProduceResult)) {
 	op := &produceOp{parked: &b.stats.parkedProduces, done: done}
 	op.results = slices.Grow(op.oneResult[:0], len(req.Partitions))[:len(req.Partitions)]
@@ -171,6 +171,7 @@ func (b *Broker) produceTarget(req *ProduceRequest, p *ProducePartition) (*hoste
 	if !req.Internal && model.IsInternalTopic(r.Name.Topic) {
 		return nil, fmt.Errorf("cannot append to internal topic %s: %w", r.Name.Topic, kerr.InvalidTopicException)
 	}
+	// A broker that knows that it is cut off refuses before the append, so the producer can safely go to another one.
 	return r, b.o.Staleness.CheckWrite(r.State())
 }
 

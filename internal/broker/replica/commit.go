@@ -93,7 +93,7 @@ func (r *Replica) advanceHighWatermark(held *Wakeups) {
 		r.role.RUnlock()
 		return
 	}
-	end, syncDue := r.syncedEnd()
+	end, syncDue := r.countedEnd()
 	if syncDue { // A new leader may have records for which nobody has requested a sync.
 		r.Stored.RequestSync()
 	}

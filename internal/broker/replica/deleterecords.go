@@ -86,7 +86,7 @@ func (d *Deletion) Finish(ctx context.Context, loops *loop.Group) (int64, error)
 	return low, <-d.done
 }
 
-// lowWatermark returns the smallest log start of the live replicas.
+// lowWatermark returns the smallest log start of the live replicas, which are those whose brokers are not fenced.
 func (r *Replica) lowWatermark() (int64, error) {
 	r.role.RLock()
 	defer r.role.RUnlock()

@@ -73,8 +73,8 @@ func (r *Replica) Edit(w Writer, epoch int32, change func(*partition.Partition) 
 		return err
 	})
 	r.Stored.HandleError(err)
-	// Retention may have got there first. The deletion must then still be made as final as if it had moved the start itself.
-	if err == nil && (w == Deleter || w == Mirror) {
+	// A deletion counts if it has failed after it moved the start, and also if it has succeeded where retention had got first.
+	if (w == Deleter || w == Mirror) && (err == nil || moved.Any(Start)) {
 		moved |= Deleted | Start
 	}
 	r.Announce(moved)

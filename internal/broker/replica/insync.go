@@ -63,11 +63,14 @@ func (s *inSync) fetched(log *partition.Partition, f *isr.Fetch, sampled func(st
 	return p, outside, err
 }
 
-// moveHighWatermark moves it to the offset that all in-sync replicas have, where this replica counts only up to syncedEnd (replica.R3).
-// tooFew is set if the records that it has passed are on fewer replicas than min.insync.replicas.
-func (s *inSync) moveHighWatermark(log *partition.Partition, p *metadata.Partition, syncedEnd int64) (moved, tooFew bool) {
+// moveHighWatermark moves it to the offset that all in-sync replicas have, where this replica counts only up to countedEnd (replica.R3).
+//
+// While the ISR is below min.insync.replicas it does not move, so a write that was appended before waits until a follower is back or its
+// time is up. That is what lets the controller elect a replica which has left the ISR since. tooFew is Apache Kafka's last check of that
+// rule, for the records that the high watermark has passed.
+func (s *inSync) moveHighWatermark(log *partition.Partition, p *metadata.Partition, countedEnd int64) (moved, tooFew bool) {
 	if len(p.Replicas) < 2 {
-		return log.RaiseHighWatermark(syncedEnd), false // Callers do not exclude each other here, so a late one must not lower it.
+		return log.RaiseHighWatermark(countedEnd), false // Callers do not exclude each other here, so a late one must not lower it.
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -78,7 +81,7 @@ func (s *inSync) moveHighWatermark(log *partition.Partition, p *metadata.Partiti
 	o, now := log.Offsets(), time.Now()
 	s.sample.Appended(o.LogEnd, p.Leader, s.leader.ISR(), now)
 	// A new leader may have heard of a high watermark before its own sync. It never goes back, because consumers may have read that far.
-	to := min(s.leader.Advance(o.LogEnd, o.HighWatermark, now), max(syncedEnd, o.HighWatermark))
+	to := min(s.leader.Advance(o.LogEnd, o.HighWatermark, now), max(countedEnd, o.HighWatermark))
 	return log.SetHighWatermark(to), tooFew
 }
 

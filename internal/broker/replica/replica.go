@@ -161,5 +161,8 @@ func CheckEpoch(client, ours int32) error {
 }
 
 func (r *Replica) notLeader(role Role) error {
+	if role.Kind.Leads() {
+		return fmt.Errorf("%s is changing its leader or its leader epoch, which is now %d: %w", r.Name, role.Epoch, kerr.NotLeaderForPartition)
+	}
 	return fmt.Errorf("%s is led by node %d in epoch %d, not by this one: %w", r.Name, role.Leader, role.Epoch, kerr.NotLeaderForPartition)
 }

@@ -100,7 +100,7 @@ func (r *role) setPartition(p *metadata.Partition) { r.state.Store(p) }
 func (r *role) viewLocked() Role                   { return Role{r.kind(), r.leader, r.epoch, r.mirror} }
 func (r *role) epochStartLocked() int64            { return r.epochStart }
 
-// change reports whether the role was from, and has thus become to.
+// change sets the role to "to" if it is "from", and reports whether it did.
 func (r *role) change(from, to Kind) bool {
 	if to != from && to != Retired && !slices.Contains(nextKinds[from], to) {
 		panic(fmt.Sprintf("a replica cannot change from role %d to role %d", from, to))

@@ -9,8 +9,9 @@ import (
 	"github.com/kbroker/kbroker/config"
 )
 
-// A copy of a record counts only once it is synced (replica.R3). A leader holds its high watermark back until then, and a follower its
-// next fetch. A topic that has opted out is still synced after flush.messages records, and for transactions while the coordinators sync.
+// A copy of a record counts only once it is synced (replica.R3). A leader holds its high watermark back until then, and a follower
+// delays its next fetch.
+// A topic that has opted out is still synced after flush.messages records, and for transactions while the coordinators sync.
 
 // syncState is what a replica remembers about its syncs.
 type syncState struct {
@@ -21,9 +22,9 @@ type syncState struct {
 	transactionSyncedAt atomic.Int64
 }
 
-// syncedEnd returns how far this copy counts: the log end, or the durable end if a sync is due. It reads the log end only once, because a
+// countedEnd returns how far this copy counts: the log end, or the durable end if a sync is due. It reads the log end only once, because a
 // second read could include unsynced records.
-func (r *Replica) syncedEnd() (end int64, due bool) {
+func (r *Replica) countedEnd() (end int64, due bool) {
 	log := r.Log()
 	end = log.LogEndOffset()
 	limit, txnEnd := RecordsPerSync(log.Config()), r.syncedTransactionsEnd()
@@ -62,7 +63,7 @@ func (r *Replica) flushAfterRoll(appended bool) {
 
 // SyncDue implements replication.LogOwner. A leader asks it too.
 func (r *Replica) SyncDue() bool {
-	_, due := r.syncedEnd()
+	_, due := r.countedEnd()
 	return due
 }
 
@@ -105,8 +106,9 @@ func (r *Replica) AnsweredUncommitted() (end int64, found bool) {
 	return end, len(r.State().ISR) < 2 && end > offsets.HighWatermark
 }
 
-// OnSettled is OnCommitted for such writes. It waits only for their sync, because below min.insync.replicas the commit does not follow.
-func (r *Replica) OnSettled(end int64, done func(error)) (expire func()) {
+// OnAnsweredSynced calls done when such writes are synced. They are then committed too, unless the ISR is below min.insync.replicas.
+// The result is that of OnCommitted.
+func (r *Replica) OnAnsweredSynced(end int64, done func(error)) (expire func()) {
 	// The sync may just have ended, and the caller must not overtake the commit that follows it.
 	defer r.advanceHighWatermark(nil)
 	if !r.SyncDue() {

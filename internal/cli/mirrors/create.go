@@ -143,7 +143,7 @@ func (p *report) created(c *mirrorapi.Created) {
 	if len(c.Adopted) > 0 {
 		p.line("%s %s: %s", adopt, output.Plural(len(c.Adopted), "topic"), mirrorapi.Some(c.Adopted))
 	}
-	p.size(c.Size, "the broker is older than this command, and gives the size only with --dry-run")
+	p.size(c.Size, "the mirror existed already")
 	if c.Link != nil && c.Link.BytesPerSecond > 0 {
 		p.notes(describeLink(c.Link))
 	}

@@ -1,7 +1,6 @@
 package mirrors
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -59,10 +58,10 @@ func freeBytes(dirs []admin.LogDir, local map[int32]bool) (free int64) {
 
 func neededBytes(s *mirrorapi.Size) int64 { return s.Bytes * int64(s.Replicas) }
 
-// size shows an estimate, or else why there is none. An older broker gives neither.
+// size shows an estimate, or else why there is none.
 func (p *report) size(s *mirrorapi.Size, whyUnknown string) {
 	if s == nil {
-		p.line("to copy: not known: %s", cmp.Or(whyUnknown, "the broker is older than this command"))
+		p.line("to copy: not known: %s", whyUnknown)
 		return
 	}
 	text := "about " + output.Size(s.Bytes)

@@ -58,7 +58,7 @@ type Created struct {
 	Partitions int      `json:"partitions"`
 	Groups     int      `json:"groups"`
 	Link       *Link    `json:"link,omitempty"`
-	// Size is nil if the mirror existed. Up to release 0.8.0, a broker sets it only in a dry run.
+	// Size is nil if the mirror existed.
 	Size *Size `json:"size,omitempty"`
 	// Notes are sentences about what is not copied, or not yet.
 	Notes []string `json:"notes"`

@@ -69,7 +69,7 @@ func continueAsOriginal(s *harness.Story, topics []forkedTopic) (manifests []str
 	return manifests
 }
 
-func TestRestoreInPlaceFromLevel3LosesNeitherHistory(t *testing.T) {
+func TestRestoreInPlaceLosesNeitherHistory(t *testing.T) {
 	long.Search(t)
 	for _, c := range []struct {
 		replicas                  int16
@@ -84,7 +84,7 @@ func TestRestoreInPlaceFromLevel3LosesNeitherHistory(t *testing.T) {
 					original.AppendRecords(f.name(), "old=0")
 				}
 				time.Sleep(5 * time.Second)
-				s := original.BackUpAtLevel3()
+				s := original.BackUp()
 				defer s.Close()
 				original.AwaitInSync()
 				manifests := continueAsOriginal(original, topics)

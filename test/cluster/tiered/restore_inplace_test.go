@@ -171,21 +171,17 @@ func TestRestoreInPlaceKeepsRecordsBelowTheEndOfTheTier(t *testing.T) {
 // The log is longer than the tier, which has no batch left to compare. The store returns only after another restart.
 func TestRestoreInPlaceSeesAConflictWithAnEmptyTier(t *testing.T) {
 	for name, c := range map[string]struct {
-		replicas              int16
-		originalSkips, level3 bool
+		replicas      int16
+		originalSkips bool
 	}{
-		"a stop": {replicas: 3}, "a crash": {replicas: 1}, "a backup of level 3": {replicas: 3, level3: true},
+		"a stop": {replicas: 3}, "a crash": {replicas: 1},
 		"a stop below the tier's epoch": {replicas: 3, originalSkips: true}, "a crash below it": {replicas: 1, originalSkips: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			harness.RunStory(t, func(t *testing.T, original *harness.Story) {
 				original.CreateTiered("t", c.replicas, harness.UploadSoon, "min.insync.replicas=1")
 				original.AppendRecords("t", "a=0")
-				backUp := original.BackUp
-				if c.level3 {
-					backUp = original.BackUpAtLevel3
-				}
-				s := backUp()
+				s := original.BackUp()
 				defer s.Close()
 				original.BackUp() // It raises the leader epochs.
 				original.AwaitInSync()

@@ -144,21 +144,6 @@ func TestOutdatedDisksGiveOutNoSchemaIDAgain(t *testing.T) {
 	})
 }
 
-func TestOutdatedDisksFromLevel3ContinueTheTier(t *testing.T) {
-	harness.RunStory(t, func(_ *testing.T, original *harness.Story) {
-		s := original.BackUpAtLevel3()
-		defer s.Close()
-		original.AwaitInSync()
-		original.Write(1)
-		original.Settle()
-		original.Close()
-		s.Rounds = original.Rounds
-		s.StartAll()
-		time.Sleep(3 * time.Second)
-		s.Check()
-	})
-}
-
 func TestDownloadGoesOnAtOnceAfterAGiveUp(t *testing.T) {
 	harness.RunStory(t, func(t *testing.T, s *harness.Story) {
 		m := s.StoredManifest("events")

@@ -70,19 +70,11 @@ func NewFullCluster(t *testing.T, bucket *memstore.Store, nodes int) *Cluster {
 
 // LowerToLastRelease gives the cluster the feature level of the last release, which no command can. The active controller notices that
 // only after a restart.
-func (c *Cluster) LowerToLastRelease() { c.lowerLevel(metadata.OldestServedLevel) }
-
-// BackUpAtLevel3 is BackUp with the metadata that release 0.3.0 would have stored. Both clusters migrate them when they start.
-func (s *Story) BackUpAtLevel3() *Story {
-	store := s.Nodes[1].Node.Parts().Metadata.Image().TierStore()
-	s.lowerLevel(3, &metadata.TierStoreRecord{Store: store}) // That level has no list of runs, which this record empties.
-	return s.BackUp()
-}
-
-func (c *Cluster) lowerLevel(level int16, more ...metadata.Record) {
+func (c *Cluster) LowerToLastRelease() {
+	const level = metadata.OldestServedLevel
 	for _, n := range c.Running() { // Only the active controller succeeds.
 		if n.Roles != BrokerOnly {
-			n.Node.Parts().Quorum.Propose(c.Context(), append(more, &metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: level}))
+			n.Node.Parts().Quorum.Propose(c.Context(), []metadata.Record{&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion, Level: level}})
 		}
 	}
 	c.Await("the level", func() bool {

@@ -49,6 +49,8 @@ type loopState struct {
 	levels map[model.MemberID]levelReport
 	// awaited are the nodes that the log has last named as holding up the migration.
 	awaited []int32
+	// migrationNotBefore ends the pause after a batch that the quorum has refused.
+	migrationNotBefore time.Time
 }
 
 // batch is a set of records that was submitted.
@@ -151,9 +153,11 @@ func (c *Controller) rollBack(ctx context.Context) {
 	c.prune()
 	c.log.Warn("the quorum refused a change of the metadata; going on from what is committed", zap.Uint64("batch", l.refused))
 	l.turn, l.refused = l.refused-1, 0
+	notBefore := time.Now().Add(taskBackoff) // the quorum refuses everything during a leadership transfer
 	for i := range l.tasks {
-		l.tasks[i].notBefore = time.Now().Add(taskBackoff) // the quorum refuses everything during a leadership transfer
+		l.tasks[i].notBefore = notBefore
 	}
+	l.migrationNotBefore = notBefore
 	l.img = c.opts.Quorum.Image()
 	l.sessions.openMissing(l.img, time.Now())
 	c.refreshConfig(true)

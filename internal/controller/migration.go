@@ -50,7 +50,7 @@ func (c *Controller) noteSender(req kmsg.Request) {
 // migrate submits the migration once no node is in its way. After a failure, the next turn of the loop tries again.
 func (c *Controller) migrate(ctx context.Context) {
 	l, v := &c.loop, c.taskView()
-	if c.describeMembers(ctx, v) != nil || !v.members.Active {
+	if v.now.Before(l.migrationNotBefore) || c.describeMembers(ctx, v) != nil || !v.members.Active {
 		return
 	}
 	if nodes := v.awaitedNodes(l.since); len(nodes) > 0 {

@@ -1,6 +1,8 @@
 package controller
 
 import (
+	"context"
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,11 +14,12 @@ import (
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
+	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/metadata"
 )
 
-// restartAtLevelZero returns the controller of a cluster that the first release has left with these brokers.
-func restartAtLevelZero(t *testing.T, brokers ...int32) *node {
+// diskAtLevelZero returns the metadata of a cluster that the first release has left with these brokers.
+func diskAtLevelZero(t *testing.T, brokers ...int32) *memfs.FS {
 	disk := memfs.New()
 	n := startNode(t, disk, config.Default())
 	for _, id := range brokers {
@@ -25,7 +28,11 @@ func restartAtLevelZero(t *testing.T, brokers ...int32) *node {
 	_, err := n.q.Propose(t.Context(), []metadata.Record{&metadata.FeatureRecord{Name: metadata.FeatureKbrokerVersion}})
 	require.NoError(t, err)
 	n.stop()
-	n = startNode(t, disk, config.Default())
+	return disk
+}
+
+func restartAtLevelZero(t *testing.T, brokers ...int32) *node {
+	n := startNode(t, diskAtLevelZero(t, brokers...), config.Default())
 	t.Cleanup(n.stop)
 	synctest.Wait()
 	return n
@@ -34,6 +41,41 @@ func restartAtLevelZero(t *testing.T, brokers ...int32) *node {
 func TestSingleNodeIsMigratedAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		require.Equal(t, metadata.OldestServedLevel, restartAtLevelZero(t, 1).q.Image().Feature(metadata.FeatureKbrokerVersion))
+	})
+}
+
+// transferringQuorum refuses batches until a time, as a quorum does while it hands its leadership on.
+type transferringQuorum struct {
+	*quorum.Quorum
+	until   time.Time
+	refused int
+}
+
+func (q *transferringQuorum) Submit(ctx context.Context, turn quorum.Turn, records []metadata.Record, done func(int64, error)) error {
+	if time.Now().After(q.until) || q.refused == 1000 { // Without the limit, a loop that never pauses would stop the clock.
+		return q.Quorum.Submit(ctx, turn, records, done)
+	}
+	q.refused++
+	go done(-1, quorum.ErrNotLeader)
+	return nil
+}
+
+func TestARefusedMigrationIsRepeatedAfterAPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		inner, err := quorum.Open(quorum.Options{FS: diskAtLevelZero(t, 1), Dir: "/meta", NodeID: 1, Voters: []int32{1}})
+		require.NoError(t, err)
+		q := &transferringQuorum{Quorum: inner, until: time.Now().Add(time.Second)}
+		c, err := New(options(q, config.Default()))
+		require.NoError(t, err)
+		ctx, cancel := context.WithCancel(t.Context())
+		ended := make(chan error, 2)
+		go func() { ended <- inner.Run(ctx) }()
+		go func() { ended <- c.Run(ctx) }()
+		time.Sleep(2 * time.Second)
+		cancel()
+		require.NoError(t, errors.Join(<-ended, <-ended))
+		require.InDelta(t, 10, q.refused, 5)
+		require.False(t, inner.Image().NeedsMigration())
 	})
 }
 

@@ -42,7 +42,7 @@ func (c *cluster) extendTier(topic string, all ...string) {
 func (c *cluster) awaitOutput(line, text string) {
 	c.t.Helper()
 	c.eventually(func(t *assert.CollectT) {
-		out, err := c.try(current, "%s", line)
+		out, err := c.try(c.running, "%s", line)
 		require.Contains(t, out, text, err)
 	})
 }
@@ -51,7 +51,7 @@ func (c *cluster) awaitOutput(line, text string) {
 func (c *cluster) awaitFinding(code string, details ...string) {
 	c.t.Helper()
 	c.eventually(func(t *assert.CollectT) {
-		out, err := c.try(current, "health --json")
+		out, err := c.try(c.running, "health --json")
 		require.NoError(t, healthreport.Parse(out).Check(code, details...), err)
 	})
 }

@@ -168,7 +168,8 @@ func (n *erasingNode) erase(r erasureRequest) erasureOutcome {
 	verify := fmt.Sprintf("%s verify %s %s", r.command, n.fileWith(receipt), selector)
 	_, o.err = n.tryAsUser("%s", verify)
 	o.unverified = o.err != nil
-	if o.isRightSuccess() && n.founder != current && r.exception == "" {
+	served := n.founder == eighth.binary || n.founder == ninth.binary || n.founder == tenth.binary
+	if o.isRightSuccess() && served && r.exception == "" {
 		_, err := n.try(current, "%s", verify)
 		assert.NoError(n.t, err, "%s: this tree does not verify the receipt", r.name)
 	}

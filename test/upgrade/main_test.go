@@ -138,6 +138,8 @@ type cluster struct {
 	t *testing.T
 	// founder is the binary with which the cluster began.
 	founder string
+	// running is the binary that was last started. This tree's command line does not know the releases before 0.8.0.
+	running string
 	// syncsByDefault is set once kbroker.version has been raised to 9.
 	syncsByDefault bool
 	// uploaded and lastSchemaID are what useLevel3 has added.
@@ -190,6 +192,7 @@ func (c *cluster) start(binary string, nodes ...*kafka.Node) {
 	for _, n := range nodes {
 		n.SetBinary(binary)
 	}
+	c.running = binary
 	c.StartNodes(nodes...)
 	require.NoError(c.t, c.AwaitBrokers(c.t.Context(), len(c.Nodes())))
 }

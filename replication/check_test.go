@@ -144,7 +144,7 @@ func TestFollowerAsksForAFullResponseAfterADivergenceIfTheLeaderMayBeKafka(t *te
 	for _, kbroker := range []bool{false, true} {
 		following(t, 1, func(l *leader) {
 			l.hold(5)
-			l.fetchers.o.ExtendedSessions = func(int32) bool { return kbroker }
+			l.fetchers.o.ExtendedSessions = func() bool { return kbroker }
 			l.answer()
 			l.next()
 			l.answer(about(0, func(a *kmsg.FetchResponseTopicPartition) {

@@ -55,9 +55,9 @@ type Options struct {
 	// CommittedTruncated is called when a follower has removed the committed offsets from from up to its high watermark. It must
 	// not block. If it is nil, the fetcher logs an error instead.
 	CommittedTruncated func(tp model.TopicPartition, from, highWatermark int64)
-	// ExtendedSessions reports whether a leader's fetch sessions remember incarnations (replication.F4) and accept the follower's high
+	// ExtendedSessions reports whether the leaders' fetch sessions remember incarnations (replication.F4) and accept the follower's high
 	// watermark (replication.F16). Nil means that none do.
-	ExtendedSessions func(leader int32) bool
+	ExtendedSessions func() bool
 	// Scheduler runs the loops; nil in production.
 	Scheduler loop.Scheduler
 }

@@ -91,7 +91,7 @@ func (f *fetcher) request() *kmsg.FetchRequest {
 	if f.session.epoch == 0 {
 		f.markAll()
 	}
-	f.session.extended = f.m.o.ExtendedSessions != nil && f.m.o.ExtendedSessions(f.leader)
+	f.session.extended = f.m.o.ExtendedSessions != nil && f.m.o.ExtendedSessions()
 	free := make([]kmsg.FetchRequestTopicPartition, 0, min(len(f.changed), maxAdditions))
 	additions, later := 0, f.changed[:0]
 	for _, p := range f.changed {

@@ -43,7 +43,7 @@ func TestOnlyExtendedSessionsOmitIncarnationsAndGetHighWatermarks(t *testing.T) 
 			}
 			l.next()
 			synctest.Wait()
-			l.fetchers.o.ExtendedSessions = func(int32) bool { return extended }
+			l.fetchers.o.ExtendedSessions = func() bool { return extended }
 			assign(7)
 			answer(about(0, func(a *kmsg.FetchResponseTopicPartition) { a.RecordBatches = batchAt(t, 0) }))
 			answer(about(0, func(a *kmsg.FetchResponseTopicPartition) { a.HighWatermark = 1 }))

@@ -59,7 +59,7 @@ type Peers interface {
 }
 
 // hasExtendedSessions implements replication.Options.ExtendedSessions.
-func (b *Broker) hasExtendedSessions(int32) bool { return b.newest.Load().Policy().PrivateMessages }
+func (b *Broker) hasExtendedSessions() bool { return b.newest.Load().Policy().PrivateMessages }
 
 // LogChanged implements replication.Follower.
 func (r *hosted) LogChanged(c replication.LogChange) {

@@ -52,9 +52,11 @@ func (n *Node) awaitMigration(ctx context.Context) error {
 func whyNotMigrated(img *metadata.Image, earlier []int32) string {
 	situation := fmt.Sprintf("the cluster is at %s %d, and is migrated to %d once no node runs an earlier release",
 		metadata.FeatureKbrokerVersion, img.Feature(metadata.FeatureKbrokerVersion), metadata.OldestServedLevel)
+	const remedy = "stop and upgrade them, or go back to the earlier release on this node, whose data are unchanged; " +
+		"if they run 0.10.0, its kbroker feature upgrade ends the wait without a stop (kbroker docs operate/old-releases)"
 	if len(earlier) == 0 {
-		return situation + "; the active controller gives silent nodes broker.session.timeout.ms, and its log names those that it waits for"
+		return situation + "; the active controller gives silent nodes broker.session.timeout.ms, and its log names those that it waits for; " +
+			"if that lasts, " + remedy
 	}
-	return fmt.Sprintf("%s; it is waiting for nodes %v: stop and upgrade them, or go back to the earlier release on this node, "+
-		"whose data are unchanged (kbroker docs operate/upgrading)", situation, earlier)
+	return fmt.Sprintf("%s; it is waiting for nodes %v: %s", situation, earlier, remedy)
 }

@@ -13,9 +13,9 @@ type DescribeProblemsRequest struct {
 	AskControllers bool
 	// Except lists the controllers that need not be asked.
 	Except []int32
-	// Silent lists controllers that are asked briefly despite Except, and need not answer. Releases before 0.7.0 ignore it.
+	// Silent lists controllers that are asked briefly despite Except, and need not answer.
 	Silent []int32
-	// Brief asks only for what can keep a node out of the cluster, which is cheap to tell. Releases before 0.7.0 ignore it.
+	// Brief asks only for what can keep a node out of the cluster, which is cheap to tell.
 	Brief bool
 }
 
@@ -24,7 +24,7 @@ type DescribeProblemsResponse struct {
 	version
 	ErrorCode int16
 	Problems  []Problem
-	// Brokers and Controllers list the nodes that have answered, by their roles. Releases before 0.7.0 send neither.
+	// Brokers and Controllers list the nodes that have answered, by their roles.
 	Brokers, Controllers []int32
 }
 
@@ -34,7 +34,7 @@ type Problem struct {
 	Warning bool
 	// Check names the part of the cluster, and Message says what is wrong and what to do.
 	Check, Message string
-	// Code names the kind of problem. It travels in tag 0, which releases before 0.5.0 neither send nor read.
+	// Code names the kind of problem. It travels in tag 0.
 	Code string
 }
 

@@ -43,7 +43,7 @@ type Reader struct {
 	DueMs, DeadlineMs int64
 	// MissedMs is when the group last missed tombstones. MissedFrom is where it stood the first time.
 	MissedMs, MissedFrom int64
-	// Grade is that of the miss. Releases up to 0.3.0 send none.
+	// Grade is that of the miss.
 	Grade reading.Grade
 	// Client is set instead of Group. RefusedMs is when it was told to start over.
 	Client    reading.Reader

@@ -48,7 +48,9 @@ func checkCompaction(t *testing.T, m *Machine) {
 // All nodes are killed, and one loses most of a log.
 func checkGuarantees(t *testing.T, kafka []*Machine) {
 	first := kafka[0]
-	Open(t, "operate/syncs.md").Run("Opting out", first)
+	syncs := Open(t, "operate/syncs.md")
+	syncs.Run("Opting out", first)
+	syncs.Run("Opting out", first) // The second block undoes the first.
 	first.Run("kbroker topic create payments --replication-factor 3 --config min.insync.replicas=2")
 	first.Run("seq 100 | kbroker produce payments")
 	for _, m := range kafka {

@@ -98,10 +98,14 @@ func controllersRequest(brokers []admin.Broker, quorum *admin.Quorum) *private.D
 	return req
 }
 
+// firstLevelWithProblems is lower than the levels that this release serves. While upgraded nodes wait for the migration, only the others
+// answer, and their lists say why.
+const firstLevelWithProblems = 2
+
 func askProblems(ctx context.Context, pool *peer.Pool, b admin.Broker, req *private.DescribeProblemsRequest) (nodeAnswers, error) {
 	ctx, cancel := admin.HalfOfDeadline(ctx)
 	defer cancel()
-	resp, err := pool.DoIfSupported(ctx, b.Address, metadata.FeatureKbrokerVersion, metadata.OldestServedLevel, req)
+	resp, err := pool.DoIfSupported(ctx, b.Address, metadata.FeatureKbrokerVersion, firstLevelWithProblems, req)
 	if err != nil {
 		return nodeAnswers{}, err
 	}

@@ -102,7 +102,7 @@ func uncreatedTopics(ctx context.Context, c *admin.Client, s mirrorapi.Selection
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	topics, err := askMirror(ctx, c, mirrorapi.Uncreated, s)
-	if err != nil && !errors.Is(err, kerr.UnsupportedVersion) {
+	if err != nil {
 		return []string{fmt.Sprintf("the source may have further topics or partitions, because they cannot be listed: %v", err)}
 	}
 	for _, name := range topics {

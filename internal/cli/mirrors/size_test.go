@@ -19,9 +19,3 @@ func TestAVolumeCountsOnceForTheFreeSpace(t *testing.T) {
 	require.EqualValues(t, 40, freeBytes(dirs, map[int32]bool{1: true, 2: true}))
 	require.EqualValues(t, mirrorapi.Unknown, freeBytes(nil, nil))
 }
-
-func TestCreateNamesTheDryRunIfAnOlderBrokerGivesNoSize(t *testing.T) {
-	var p report
-	p.created(&mirrorapi.Created{})
-	require.Regexp(t, "to copy: not known: .* with --dry-run", p.text.String())
-}

@@ -150,7 +150,8 @@ func findLayout(text, column, separators string) (best csvLayout, _ error) {
 		}
 	}
 	if best.width == 0 {
-		return best, fmt.Errorf("it has no column %q; give a name from its header, or if it has none, a number from 1", column)
+		return best, fmt.Errorf("it has no column %q; give a name from its header, or if it has none, a number from 1; "+
+			"a separator other than a comma, semicolon or tab needs a first line such as sep=|", column)
 	}
 	return best, nil
 }

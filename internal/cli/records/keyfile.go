@@ -79,7 +79,7 @@ func (f *listFlags) parse(content string) (list keyList, _ error) {
 	text = strings.ReplaceAll(text, "\n"+charset.Mark, "\n") // Concatenated files have several marks.
 	switch {
 	case strings.Contains(text, "\x00"):
-		err = errors.New("it is binary or mixes encodings: save it as UTF-8, and write binary keys for --key-format hex")
+		err = errors.New("it is binary or mixes encodings, or is UTF-16 without a byte order mark: save it as UTF-8, and write binary keys for --key-format hex")
 	case !isUnicode && !isASCII(f.column):
 		err = errors.New("it is neither UTF-8 nor UTF-16, and the name of the column is not ASCII: " + encodingRemedy)
 	case f.column != "":

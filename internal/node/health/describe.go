@@ -101,7 +101,7 @@ func (h *Health) askController(ctx context.Context, m config.Voter, brief, silen
 	case tlsconfig.IsExpired(err):
 		result.Controllers = []int32{m.ID}
 		result.Problems = []private.Problem{{Code: "node-certificate-expired", Check: "config", Message: message}}
-	case !silent && !errors.Is(err, peer.ErrUnsupported): // An older version keeps no list.
+	case !silent && !errors.Is(err, peer.ErrUnsupported): // Apache Kafka's controllers keep no list.
 		result.Problems = []private.Problem{{Code: "controller-not-checked", Warning: true, Check: "quorum", Message: message}}
 	}
 	return result

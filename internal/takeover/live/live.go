@@ -72,7 +72,7 @@ func (t *Takeover) Describe(ctx context.Context) *private.DescribeHandoverRespon
 	img := t.o.Cluster.Image()
 	resp := &private.DescribeHandoverResponse{Switched: !img.UnderKRaft(), Split: t.o.Combined != nil}
 	if !img.FromKafka() {
-		return resp // controllers of the first release do not know the question
+		return resp
 	}
 	resp.Approved, resp.Obstacle, resp.Controllers = handover.Approved(img), handover.Obstacle(img), t.surveyVoters(ctx)
 	if err := t.hostFailure.Load(); err != nil && resp.Obstacle == "" {

@@ -29,7 +29,7 @@ type erasureRequest struct {
 	before, after string
 	// want is the outcome in this tree. Drawn requests have none, and are only compared with the releases.
 	want string
-	// exception says why this tree need not accept what a release did. The changelog has each.
+	// exception says why this tree need not accept what a release did. The changelog or old-releases.md has each.
 	exception string
 }
 

@@ -14,19 +14,22 @@ import (
 func TestRequestsAboutTheEndIncludeWhatAcksOneHasAnswered(t *testing.T) {
 	run(t, func(t *testing.T) {
 		c := newCluster(t, 1)
-		n, sync := c.nodes[1], 50*time.Millisecond
+		n := c.nodes[1]
 		n.shutDown(false)
 		n.faults = faultfs.New(n.fs, 1)
 		n.start()
 		c.createTopic("t", []int32{1})
 		awaitJournals()
 		n.must("t", "a")
-		n.faults.SetHook(func(c faultfs.Call) error {
-			if c.Op == faultfs.OpSync && strings.HasSuffix(c.Path, ".wal") {
-				time.Sleep(sync)
-			}
-			return nil
-		})
+		syncsTake := func(d time.Duration) {
+			n.faults.SetHook(func(c faultfs.Call) error {
+				if c.Op == faultfs.OpSync && strings.HasSuffix(c.Path, ".wal") {
+					time.Sleep(d)
+				}
+				return nil
+			})
+		}
+		syncsTake(50 * time.Millisecond)
 		end := func() int64 {
 			return n.b.ListOffsets(t.Context(), ListOffsetsRequest{ReplicaID: -1, Partitions: []ListOffsetsPartition{
 				{Topic: "t", Timestamp: latestOffset, CurrentLeaderEpoch: -1}}})[0].Offset
@@ -42,7 +45,8 @@ func TestRequestsAboutTheEndIncludeWhatAcksOneHasAnswered(t *testing.T) {
 		require.NoError(t, (<-n.produce("t", "d", -1, 0)).err, "a timeout of 0 is enough on Kafka")
 
 		time.Sleep(5 * time.Second)
-		sync, began = 5*time.Second, time.Now()
+		syncsTake(5 * time.Second)
+		began = time.Now()
 		n.produce("t", "d", -1, time.Minute)
 		require.EqualValues(t, 4, end())
 		require.Zero(t, time.Since(began), "a write that has no answer yet delays nobody")

@@ -430,7 +430,7 @@ test('a topic is compacted now, and a key is erased with a receipt', async () =>
   await see(/No copy that the cluster controls.*freed disk blocks/s, 'dialog');
   await shot('erase');
   const file = await download('Download receipt');
-  assert.deepEqual(JSON.parse(readFileSync(file)).tombstones, { 0: 1 }); // partition 1 has only a tombstone
+  assert.deepEqual(JSON.parse(readFileSync(file)).topics[0].tombstones, { 0: 1 }); // partition 1 has only a tombstone
   await cluster.command(`key verify ${file} ${markup}`);
   assert.ok(await page.locator('dialog .scroll').evaluate((e) => e.scrollWidth <= e.clientWidth));
   await press('Close');

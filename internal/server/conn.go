@@ -85,6 +85,8 @@ type conn struct {
 	served atomic.Bool
 	// fromClient is set while the newest request is neither from another node nor from one of kbroker's own programs.
 	fromClient atomic.Bool
+	// newestIsWrite is set while the newest request is a Produce, even if that has not had its turn yet.
+	newestIsWrite atomic.Bool
 	// cause is the first reason for closing. closeOnce guards it.
 	closeOnce sync.Once
 	cause     error
@@ -227,8 +229,11 @@ func (p *pending) discard() {
 // If KafkaJS reads an answer together with the end of the stream, it queues its next fetch on the closing connection, where no timeout
 // covers it. That consumer then hangs for ever and reports nothing. A pause between the answer and the close is no remedy, because a
 // request that is sent meanwhile would get no answer. aiokafka ends a transactional producer if that happens to FindCoordinator.
+//
+// A client that also produces on the connection, as Sarama can, may have sent a write behind the fetch. That write would be lost with
+// acks=0, so the fetch is answered and the write gets its turn.
 func (c *conn) stop() {
-	if c.fromClient.Load() && c.q.isWaitingFor(kmsg.Fetch) { // mutant: ports/close-with-last-answer
+	if c.fromClient.Load() && !c.newestIsWrite.Load() && c.q.isWaitingFor(kmsg.Fetch) { // mutant: ports/close-with-last-answer
 		c.close(errDraining)
 	}
 	// A reader that sees this flag ends the wait of its fetch, which is then answered. So the flag is set after the close.

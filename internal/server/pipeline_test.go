@@ -404,6 +404,8 @@ func TestShutdownAnswersNoWaitingFetchOfAnApplication(t *testing.T) { // server.
 		"a consumer":                {"app", []kmsg.Request{fetchRequest(12)}, 0},
 		"another request":           {"app", []kmsg.Request{metadataRequest()}, 1},
 		"a write before the fetch":  {"app", []kmsg.Request{produceRequest(nil), fetchRequest(12)}, 2},
+		"a write behind the fetch":  {"app", []kmsg.Request{fetchRequest(12), produceRequest(nil)}, 2},
+		"a fetch behind the fetch":  {"app", []kmsg.Request{fetchRequest(12), fetchRequest(12)}, 0},
 		"one of kbroker's programs": {"kbroker-cli", []kmsg.Request{fetchRequest(12)}, 1},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -46,6 +46,7 @@ func (c *conn) readOne() error {
 	if err != nil {
 		return c.classifyFrameError(err)
 	}
+	c.newestIsWrite.Store(head.key == int16(kmsg.Produce))
 	if err := c.awaitUnmuted(); err != nil { // a muted connection should not hold memory for its next frame
 		return err
 	}

@@ -10,7 +10,7 @@ type Details map[string]any
 
 // encode returns the details as JSON. If that is longer than limit, it returns an object with the beginning of that text.
 func (d Details) encode(limit int) []byte {
-	encoded := marshal((&excerpt{room: limit}).ofDetails(d))
+	encoded := marshal(excerptOfMap(&excerpt{room: limit}, d))
 	if len(encoded) > limit {
 		return marshal(Details{"truncated": clip(string(encoded), limit)})
 	}
@@ -25,7 +25,7 @@ type excerpt struct {
 	room int
 }
 
-func (e *excerpt) ofDetails(d Details) Details {
+func excerptOfMap[V any](e *excerpt, d map[string]V) Details {
 	if d == nil {
 		return nil
 	}
@@ -43,7 +43,9 @@ func (e *excerpt) ofDetails(d Details) Details {
 func (e *excerpt) ofValue(value any) any {
 	switch v := value.(type) {
 	case Details:
-		return e.ofDetails(v)
+		return excerptOfMap(e, v)
+	case map[string]string:
+		return excerptOfMap(e, v)
 	case []string:
 		return e.ofList(v)
 	case string:
@@ -59,7 +61,7 @@ func (e *excerpt) ofList(list []string) []string {
 		if e.room < 0 {
 			return list[:i]
 		}
-		e.room -= len(text)
+		e.room -= len(text) + len(`""`) // Even empty texts fill a line.
 	}
 	return list
 }

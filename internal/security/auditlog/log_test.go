@@ -258,14 +258,17 @@ func TestLargeDetailsAreCutBeforeTheyAreEncoded(t *testing.T) { // auditlog.AU1
 	for i := range count {
 		configs[fmt.Sprint("name", i)] = &text
 	}
-	names := Details{}
+	names, properties := Details{}, map[string]string{}
 	for i := range count {
 		names[fmt.Sprint(i, text)] = nil
+		properties[fmt.Sprint("name", i)] = text
 	}
 	for name, details := range map[string]Details{
 		"a list":        {"first": 1, "renewers": slices.Repeat([]string{text}, count), "second": "x"},
 		"nested values": {"configs": configs, "empty": Details(nil), "partitions": 3},
 		"names":         names,
+		"properties":    {"adopted": []string{}, "properties": properties},
+		"empty texts":   {"topics": make([]string, count*textBytes/4)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			e := Event{Kind: Change, Outcome: Failure, Details: details}

@@ -107,6 +107,10 @@ TEST_ONLY ?= ./test/... ./internal/admin/clustertest github.com/stretchr/testify
 test: ## the quick tests, which need only Go
 	@$(TEST) -short $(foreach p,$(TEST_ONLY),-gcflags='$(p)=-N -l -dwarf=false') $(if $(filter file,$(origin PKGS)),$(call except,$(NOT_QUICK)),$(PKGS))
 
+# Tests that lack root or a program list themselves in this file, because go test shows no skip without -v.
+test-long race remedies: export SKIPPED_TESTS := $(shell mktemp -u)
+SHOW_SKIPPED = @if [ -e "$$SKIPPED_TESTS" ]; then sort -u "$$SKIPPED_TESTS" && rm "$$SKIPPED_TESTS"; fi
+
 test-all: test-long race ## all tests that need only Go: test-long and race
 
 test-long: ## the quick tests, the long stories and the searches; SHORT=1 leaves out chaos and the builds with deliberate faults
@@ -115,6 +119,7 @@ ifndef SHORT
 	$(GO) run ./test/mutate/uncoordinated
 	$(TEST) -run AbsentReplicaComesBackRight -overlay bin/uncoordinated/overlay.json ./test/cluster/storage # passes when it shows what goes wrong without coordination
 endif
+	$(SHOW_SKIPPED)
 
 # CI runs this after make test. It leaves out the packages that have run in full there, and those that EXCEPT names. A package has
 # more to run if its tests ask for -short, by themselves or through test/long or the harness.
@@ -133,6 +138,7 @@ else
 	@$(RACE_TEST) $(call except,$(SERIAL))
 	$(RACE_TEST) -short $(SERIAL)
 endif
+	$(SHOW_SKIPPED)
 
 short: test
 
@@ -184,10 +190,10 @@ fuzz: ## every fuzz target for T (default 30s) each
 sim: ## a cluster under simulated faults: SEEDS=5000 [SCENARIO=groups], or SEED=7 with its trace; SHORT=1 simulates fewer groups
 	SIM_SCENARIO=$(SCENARIO) SIM_SEED=$(SEED) SIM_SEEDS=$(SEEDS) $(GO) test -v -count=1 -timeout 0 -run '$(if $(SEED),^TestSeeds$$,^TestManySeeds$$)' ./test/sim
 	$(if $(SEED)$(SCENARIO),,SIM_SCENARIO=drills SIM_SEEDS=550 $(GO) test -count=1 -timeout 0 -run '^TestManySeeds$$' ./test/sim)
-	$(if $(SEED)$(SCENARIO),,SIM_SCENARIO=tiers SIM_SEEDS=50 $(GO) test -count=1 -timeout 0 -run '^TestManySeeds$$' ./test/sim)
-	$(if $(SEED)$(SCENARIO),,SIM_SCENARIO=synced SIM_SEEDS=27 $(GO) test -count=1 -timeout 0 -run '^TestManySeeds$$' ./test/sim)
-	$(if $(SEED)$(SCENARIO),,SIM_SCENARIO=points SIM_SEEDS=18 $(GO) test -count=1 -timeout 0 -run '^TestManySeeds$$' ./test/sim)
-	$(if $(SEED)$(SCENARIO),,SIM_SCENARIO=rebuilds SIM_SEEDS=$(if $(SHORT),16,400) $(GO) test -count=1 -timeout 0 -run '^TestManySeeds$$' ./test/sim)
+	$(if $(SEED)$(SCENARIO),,SIM_SCENARIO=tiers SIM_SEEDS=50 $(GO) test -v -count=1 -timeout 0 -run '^TestManySeeds$$' ./test/sim)
+	$(if $(SEED)$(SCENARIO),,SIM_SCENARIO=synced SIM_SEEDS=27 $(GO) test -v -count=1 -timeout 0 -run '^TestManySeeds$$' ./test/sim)
+	$(if $(SEED)$(SCENARIO),,SIM_SCENARIO=points SIM_SEEDS=18 $(GO) test -v -count=1 -timeout 0 -run '^TestManySeeds$$' ./test/sim)
+	$(if $(SEED)$(SCENARIO),,SIM_SCENARIO=rebuilds SIM_SEEDS=$(if $(SHORT),16,400) $(GO) test -v -count=1 -timeout 0 -run '^TestManySeeds$$' ./test/sim)
 	SIM_SEED=$(SEED) SIM_SEEDS=$(SEEDS) $(GO) test -v -count=1 -timeout 0 -run '^TestSimulation$$' ./txncoord
 	SIM_SEEDS=$(if $(SHORT),50,500) $(GO) test -count=1 -timeout 0 -run 'GroupSimulation$$' ./internal/coordinator/group
 
@@ -279,6 +285,7 @@ pipelines: ## Flink, Spark, Spring and Debezium through kills, pauses, migration
 .PHONY: remedies
 remedies: ## follow the advice of messages; includes that which takes huge input or real time; needs 4 GB of memory: RUN=HugeInput
 	$(GO) test -count=1 -p 1 -timeout 60m -run '$(or $(RUN),Remed)' ./test/cluster/... ./test/crash -nightly
+	$(SHOW_SKIPPED)
 
 .PHONY: tier
 tier: ## tiered storage on real stores and emulators; a directory, SeaweedFS, MinIO, fake-gcs-server, Azurite and, if installed, Ceph; needs micromamba and npm: KBROKER=binary RUN=azure; SHORT=1 runs fewer cases and does not build fake-gcs-server

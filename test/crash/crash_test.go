@@ -23,6 +23,7 @@ import (
 
 	"github.com/kbroker/kbroker/test/compat/kafka"
 	"github.com/kbroker/kbroker/test/long"
+	"github.com/kbroker/kbroker/test/needs"
 )
 
 // An idempotent producer writes numbers while its broker is killed again and again. Every acknowledged number is there once,
@@ -254,12 +255,10 @@ func ifBroker(args []string) []string {
 
 // A full disk refuses writes and nothing else; with room again writes go on without a restart.
 func TestFullDisk(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("a small file system can only be mounted by root")
-	}
+	needs.Root(t)
 	dir := t.TempDir()
 	if out, err := exec.Command("mount", "-t", "tmpfs", "-o", "size=24m", "tmpfs", dir).CombinedOutput(); err != nil {
-		t.Skipf("a small file system cannot be mounted here: %s", out)
+		needs.Skip(t, "a small file system cannot be mounted here: "+string(out))
 	}
 	p := newProcess(t)
 	p.args = append(p.args, "--override", "log.dirs="+dir)

@@ -22,6 +22,7 @@ import (
 	"github.com/kbroker/kbroker/test/compat/kafka"
 	"github.com/kbroker/kbroker/test/internal/healthreport"
 	"github.com/kbroker/kbroker/test/long"
+	"github.com/kbroker/kbroker/test/needs"
 )
 
 // fullNode is a process with the tier, compaction, transactions, the schema registry and an authorizer.
@@ -77,7 +78,7 @@ func (n *fullNode) expect(succeeds bool, line, want string) string {
 
 func (n *fullNode) skipUnless(line string) {
 	if out, err := n.try(line); err != nil {
-		n.Skipf("%s: %v: %s", line, err, out)
+		needs.Skip(n, fmt.Sprintf("%s: %v: %s", line, err, out))
 	}
 }
 
@@ -112,9 +113,7 @@ func TestRemediesForANodeOfAnotherUser(t *testing.T) {
 	const asUser, withoutChown = "setpriv --reuid 65534 --regid 65534 --clear-groups ", "setpriv --inh-caps -chown --bounding-set -chown "
 	const recovery = "$KBROKER recover --yes --config server.properties"
 
-	if os.Geteuid() != 0 {
-		t.Skip("only root can start a process as another user")
-	}
+	needs.Root(t)
 	t.Parallel()
 	n := newFullNode(t)
 	n.configure("listeners=PLAINTEXT://"+n.addr+",CONTROLLER://"+n.spare, "controller.listener.names=CONTROLLER")

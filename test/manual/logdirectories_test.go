@@ -1,12 +1,12 @@
 package manual
 
 import (
-	"os/exec"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/test/long"
+	"github.com/kbroker/kbroker/test/needs"
 )
 
 func TestLogDirectoriesPage(t *testing.T) {
@@ -31,9 +31,7 @@ func TestLogDirectoriesPage(t *testing.T) {
 	startAndRead()
 
 	copying := page.Commands("Copy a node to another disk or machine")
-	if _, err := exec.LookPath("rsync"); err != nil {
-		t.Skip("the last section needs rsync")
-	}
+	needs.Programs(t, "rsync")
 	m.Run(copying[0] + " || test $? = 24") // files may vanish under a running node
 	for _, line := range copying[1:] {
 		m.Run(line)

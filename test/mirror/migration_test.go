@@ -3,7 +3,6 @@ package mirror
 import (
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"regexp"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kbroker/kbroker/test/compat/kafka"
+	"github.com/kbroker/kbroker/test/needs"
 )
 
 // migration is the move of three applications from Kafka to kbroker, one after another.
@@ -87,9 +87,7 @@ func TestGradualMigration(t *testing.T) {
 
 // smallVolume mounts a file system that the test can fill.
 func smallVolume(t *testing.T) string {
-	if os.Geteuid() != 0 {
-		t.Skip("inconclusive: a small file system can only be mounted by root")
-	}
+	needs.Root(t)
 	run := func(name string, args ...string) {
 		out, err := exec.Command(name, args...).CombinedOutput()
 		require.NoError(t, err, "%s", out)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/kbroker/kbroker/test/compat/kafka"
 	"github.com/kbroker/kbroker/test/internal/kit"
+	"github.com/kbroker/kbroker/test/needs"
 )
 
 const (
@@ -283,9 +284,7 @@ func TestAdviceAboutKafkasTier(t *testing.T) {
 
 // Kafka's user is that of the test, and the other one may read all but the metadata log.
 func TestAdviceToCheckAsKafkasUser(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("inconclusive: only root can run a command as another user")
-	}
+	needs.Root(t)
 	const nobody = 65534
 	c := start(t, layout{})
 	n := c.Node(1)

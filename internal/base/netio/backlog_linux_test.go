@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/test/needs"
 )
 
 // The system's own list of listening sockets shows the backlog as the size of the send queue.
@@ -16,9 +18,7 @@ func TestBacklogIsTheSystems(t *testing.T) {
 	require.NoError(t, err)
 	defer l.Close()
 	require.NoError(t, SetBacklog(l, 7))
-	if _, err := exec.LookPath("ss"); err != nil {
-		t.Skip("needs ss to look at the socket")
-	}
+	needs.Programs(t, "ss")
 	port := strconv.Itoa(l.Addr().(*net.TCPAddr).Port)
 	out, err := exec.Command("ss", "-Hltn", "sport", "=", ":"+port).Output()
 	require.NoError(t, err)

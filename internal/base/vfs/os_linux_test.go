@@ -14,6 +14,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
+
+	"github.com/kbroker/kbroker/test/needs"
 )
 
 // Java's file locks are the process's record locks, which flock does not see.
@@ -67,7 +69,7 @@ func TestWriteBackEndsWhenItIsToldTo(t *testing.T) {
 	require.NoError(t, err)
 	defer raw.Close()
 	if errors.Is(writeBack(raw, 0, 1), errors.ErrUnsupported) {
-		t.Skip("this system has no sync_file_range")
+		needs.Skip(t, "this system has no sync_file_range")
 	}
 	left := 2 * pieceBytes
 	reached, err := WriteBack(osFile{raw}, 5, 9*pieceBytes, func(n int) bool { left -= n; return left >= 0 })
@@ -151,9 +153,7 @@ func TestReadsLeaveTheAccessTimeAlone(t *testing.T) {
 
 // The group may have a volume that root owns, as under Kubernetes' fsGroup.
 func TestFilesOfAnotherOwnerAreRead(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("acting as another user takes root")
-	}
+	needs.Root(t)
 	dir := t.TempDir()
 	name := filepath.Join(dir, "log")
 	require.NoError(t, os.WriteFile(name, []byte("x"), 0o600))

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/test/needs"
 )
 
 func TestUnsafeOptionsOfExt4(t *testing.T) {
@@ -27,7 +29,7 @@ func TestUnsafeOptionsOfExt4(t *testing.T) {
 func TestTmpfsIsInMemoryAndNoVolume(t *testing.T) {
 	f, err := OS{}.Open("/dev/shm", os.O_RDONLY, 0)
 	if err != nil {
-		t.Skip("inconclusive: this machine has no /dev/shm")
+		needs.Skip(t, "this machine has no /dev/shm")
 	}
 	defer f.Close()
 	_, isVolume := VolumeOf(f)
@@ -42,7 +44,7 @@ func TestASyncOfTheVolumeLeavesNoFile(t *testing.T) {
 	defer f.Close()
 	v, ok := VolumeOf(f)
 	if !ok {
-		t.Skip("the temporary directory is on neither ext4 nor XFS")
+		needs.Skip(t, "the temporary directory is on neither ext4 nor XFS")
 	}
 	require.False(t, InMemory(f))
 	require.NoError(t, v.Sync())

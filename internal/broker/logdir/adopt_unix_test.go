@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/test/needs"
 )
 
 func TestRootGivesNewFilesToTheOwnerOfTheirDirectory(t *testing.T) {
@@ -22,7 +24,7 @@ func TestRootGivesNewFilesToTheOwnerOfTheirDirectory(t *testing.T) {
 	}
 	create("home/other", "disk/lost+found/old", "disk/old", "roots/old")
 	if os.Geteuid() != 0 || os.Chown(top+"/home", user, user) != nil || os.Chown(top+"/disk", user, user) != nil {
-		t.Skip("only root can give files away")
+		needs.Skip(t, "only root can give files away")
 	}
 	handOver := KeepOwners([]string{top + "/home/a/data", top + "/home/never", top + "/disk", top + "/roots/data"})
 	create("home/a/data/__cluster_metadata-0/log", "disk/meta.properties", "roots/data/meta.properties")

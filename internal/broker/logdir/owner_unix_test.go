@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/test/needs"
 )
 
 func TestRootLeavesTheFilesToTheirOwner(t *testing.T) {
@@ -19,7 +20,7 @@ func TestRootLeavesTheFilesToTheirOwner(t *testing.T) {
 	meta := filepath.Join(path, metaFile)
 	require.NoError(t, os.WriteFile(meta, Meta{Version: metaVersion, ClusterID: "old"}.encode(), 0o600))
 	if os.Chown(meta, owner, owner) != nil {
-		t.Skip("only root can give a file away")
+		needs.Skip(t, "only root can give a file away")
 	}
 	d, err := Hold(vfs.OS{}, path)
 	require.NoError(t, err)

@@ -8,12 +8,12 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/test/needs"
 )
 
 func TestRootIsWarnedOfAnotherUsersDirectory(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("only root can give files away")
-	}
+	needs.Root(t)
 	dir := t.TempDir()
 	require.NoError(t, os.Chown(dir, 1000, 1001))
 	require.Empty(t, OwnerWarnings([]string{dir}), "a new volume")

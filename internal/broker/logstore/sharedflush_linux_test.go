@@ -12,6 +12,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/base/removal"
 	"github.com/kbroker/kbroker/internal/base/vfs"
+	"github.com/kbroker/kbroker/test/needs"
 )
 
 // syncCounter counts the syncs of real files and directories.
@@ -43,7 +44,7 @@ func TestACheckpointOfManyLogsSyncsTheVolumeInstead(t *testing.T) {
 	defer probe.Close()
 	volume, ok := vfs.VolumeOf(probe)
 	if !ok {
-		t.Skip("the temporary directory is on neither ext4 nor XFS")
+		needs.Skip(t, "the temporary directory is on neither ext4 nor XFS")
 	}
 	synctest.Test(t, func(t *testing.T) {
 		f := &fixture{t: t}

@@ -13,6 +13,7 @@ import (
 	"github.com/kbroker/kbroker/config"
 	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/internal/security/auth/tlsconfig"
+	"github.com/kbroker/kbroker/test/needs"
 )
 
 func TestDocumentedRenewalReloadsOnLocalhost(t *testing.T) {
@@ -20,7 +21,7 @@ func TestDocumentedRenewalReloadsOnLocalhost(t *testing.T) {
 		t.Skip("OpenSSL generates an RSA key")
 	}
 	if version, _ := exec.CommandContext(t.Context(), "openssl", "version").Output(); !strings.HasPrefix(string(version), "OpenSSL 3") {
-		t.Skip("the command needs OpenSSL 3")
+		needs.Skip(t, "it needs OpenSSL 3")
 	}
 	page, err := os.ReadFile("../../../docs/deploy/security.md")
 	require.NoError(t, err)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/security/auth/pki"
 	"github.com/kbroker/kbroker/test/internal/harness"
+	"github.com/kbroker/kbroker/test/needs"
 )
 
 func TestRemediesForTLS(t *testing.T) {
@@ -25,11 +26,7 @@ func TestRemediesForTLS(t *testing.T) {
 }
 
 func TestRemediesThatConvertKeyStores(t *testing.T) {
-	for _, tool := range []string{"keytool", "openssl"} {
-		if _, err := exec.LookPath(tool); err != nil {
-			t.Skip(err)
-		}
-	}
+	needs.Programs(t, "keytool", "openssl")
 	harness.FollowEach(t, map[string]func(*harness.Story){"tools": withSecuredListener("SSL", convertKeyStores)})
 }
 

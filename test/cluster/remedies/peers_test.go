@@ -19,6 +19,7 @@ import (
 
 	"github.com/kbroker/kbroker/internal/security/auth/clientconfig"
 	"github.com/kbroker/kbroker/test/internal/harness"
+	"github.com/kbroker/kbroker/test/needs"
 )
 
 func TestRemediesForAnotherKerberosClient(t *testing.T) {
@@ -92,11 +93,7 @@ func correctAKerberosPeer(b *securedStory) {
 
 // openssl takes two passwords only at its prompt, which reads standard input in a process without a terminal.
 func TestRemedyForAKeyStoreWithTwoPasswords(t *testing.T) {
-	for _, tool := range []string{"openssl", "setsid"} {
-		if _, err := exec.LookPath(tool); err != nil {
-			t.Skip(err)
-		}
-	}
+	needs.Programs(t, "openssl", "setsid")
 	harness.FollowEach(t, map[string]func(*harness.Story){"tools": withSecuredListener("SSL", func(b *securedStory) {
 		const store = "ssl.keystore.password=secret | ssl.keystore.location=$DIR/two.p12"
 

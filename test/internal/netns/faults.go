@@ -3,16 +3,18 @@ package netns
 import (
 	"os/exec"
 	"strings"
+
+	"github.com/kbroker/kbroker/test/needs"
 )
 
 // Need skips the test unless the hosts have namespaces and the given programs are installed.
 func (w *Network) Need(programs ...string) {
 	if w.bridge == "" {
-		w.t.Skip("inconclusive: this takes Linux, iproute2 and root")
+		needs.Skip(w.t, "it needs Linux, iproute2 and root")
 	}
 	for _, name := range programs {
 		if _, err := exec.LookPath(name); err != nil {
-			w.t.Skip("inconclusive:", err)
+			needs.Skip(w.t, err.Error())
 		}
 	}
 }

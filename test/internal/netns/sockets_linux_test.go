@@ -9,13 +9,15 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/kbroker/kbroker/test/needs"
 )
 
 // The suites have the kernel kill a node when the thread that started it ends, and other clusters run in the same process.
 func TestSocketOfAHostKillsNoChildProcess(t *testing.T) {
 	w := &Network{t: t, name: fmt.Sprintf("kb%x-", os.Getpid())} // It has no bridge, because a new interface disturbs browsers.
 	if err := ip("netns add %s", w.host(1)); err != nil {
-		t.Skip("inconclusive: network namespaces take iproute2 and root:", err)
+		needs.Skip(t, "network namespaces need iproute2 and root: "+err.Error())
 	}
 	defer w.must("netns del %s", w.host(1))
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // A new goroutine then tends to run on the thread that has started the child.

@@ -15,6 +15,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/vfs/memfs"
 	"github.com/kbroker/kbroker/internal/controller/quorum"
 	"github.com/kbroker/kbroker/internal/takeover/kraft"
+	"github.com/kbroker/kbroker/test/needs"
 )
 
 const home, away = "/data", "/data-controller"
@@ -123,7 +124,7 @@ func TestSplitRefusesRootOnAnotherUsersNode(t *testing.T) {
 	writeLog(t, fsys, dir, before)
 	require.NoError(t, vfs.WriteFile(fsys, filepath.Join(dir, metaFile), []byte("version=1\nnode.id=1\n")))
 	if os.Geteuid() != 0 || os.Chown(filepath.Join(dir, kraft.Folder), 1000, 1000) != nil {
-		t.Skip("needs root")
+		needs.Skip(t, "only root can give a file away")
 	}
 	theirs := &config.Node{ID: 1, Broker: true, Controller: true, MetadataLogDir: dir}
 	require.ErrorContains(t, Do(fsys, theirs, dir+"-controller", nil), "sudo -u")

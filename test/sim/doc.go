@@ -99,7 +99,7 @@
 // These commands run it:
 //
 //	make sim SEED=7                         prints the trace of one seed
-//	make sim SEEDS=5000 [SCENARIO=groups]   runs many seeds
+//	make sim SEEDS=5000 [SCENARIO=groups]   runs many seeds, and counts the faults that were drawn and skipped
 //	make sim SEEDS=500 SCENARIO=drills      runs all drills in turn; the name of a drill selects that one
 //	make sim SEEDS=500 SCENARIO=tiers       does the same for the scenarios and drills with a tier
 //	make sim SEEDS=500 SCENARIO=synced      and for those with synced topics

@@ -33,6 +33,8 @@ type faultPlan struct {
 	damagingMetadata bool
 	// safe is set once no more faults strike.
 	safe bool
+	// faultCounts says how many faults were drawn and skipped.
+	faultCounts faultCounts
 }
 
 // faultKind is a fault and its usual weight.
@@ -99,7 +101,12 @@ func (w *world) provokeISRChange(req *kmsg.AlterPartitionRequest) {
 }
 
 func (w *world) strike(f fault, n *node) {
-	if w.safe || w.scenario.script != nil || n.life == nil || n.life.stopped || n.life.leaving {
+	if w.safe || w.scenario.script != nil {
+		return
+	}
+	w.faultCounts.Drawn++
+	if n.life == nil || n.life.stopped || n.life.leaving {
+		w.faultCounts.skip("the node was down, frozen or stopping")
 		return
 	}
 	if end := f(n); end != nil {
@@ -121,6 +128,7 @@ func (w *world) crash(n *node) func() {
 		return n.restart
 	}
 	if !w.mayLoseRecords(n) {
+		w.faultCounts.skip("a power failure might have destroyed the last copy of a record")
 		return nil
 	}
 	n.losePower(w.rng.IntN(101))

@@ -64,6 +64,7 @@ func (w *world) impairAllDisks(*node) func() {
 func (w *world) blockPort(n *node) func() {
 	b := w.image.Broker(n.id)
 	if b == nil {
+		w.faultCounts.skip("the broker was not registered")
 		return nil
 	}
 	w.note(n, "is reported as unreachable")

@@ -36,7 +36,8 @@ func (w *world) damageMetadata(n *node) func() {
 	for _, other := range w.nodes {
 		switch {
 		case !other.isUndisturbed() || other.life.control.quorum.Refetching():
-			return nil // a second damaged log may need the operator
+			w.faultCounts.skip("a second damaged metadata log may need the operator")
+			return nil
 		case other == n:
 		case other.life.control.quorum.Leadership().Active:
 			d.leader = other
@@ -45,6 +46,7 @@ func (w *world) damageMetadata(n *node) func() {
 		}
 	}
 	if d.leader == nil || d.behind == nil || w.damagingMetadata { // Nobody is behind if a deposed leader still takes itself for active.
+		w.faultCounts.skip("the controllers did not have the roles that damage to the metadata needs")
 		return nil
 	}
 	w.damagingMetadata = true

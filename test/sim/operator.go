@@ -47,6 +47,7 @@ func (w *world) someCopies() int {
 func (w *world) reassign(*node) func() {
 	tp, ok := w.somePartition()
 	if !ok {
+		w.faultCounts.skip(noPartition)
 		return nil
 	}
 	var replicas []int32

@@ -44,7 +44,8 @@ func (w *world) loseCheckpoints(n *node) func() {
 	}
 	emptied := w.chance(500)
 	names, _ := vfs.ReadNames(n.data, logDir)
-	if w.powerFails && n.hasOnlyLogsLikeKafkas(names) { // Without its checkpoints, the node would refuse the directory and not start.
+	if w.powerFails && n.hasOnlyLogsLikeKafkas(names) {
+		w.faultCounts.skip("the node would refuse to start without its checkpoints")
 		return restart
 	}
 	w.note(n, "loses its checkpoints; empty files are left: %t", emptied)
@@ -126,11 +127,13 @@ func (w *world) mayLookLost(e dataloss.Event) bool {
 func (w *world) removeAndAddAgain(n *node) func() {
 	tp, ok := w.somePartition()
 	if !ok {
+		w.faultCounts.skip(noPartition)
 		return nil
 	}
 	replicas := w.image.Partition(tp).Replicas
 	others := slices.DeleteFunc(slices.Clone(replicas), func(id int32) bool { return id == n.id })
 	if len(others) < 2 {
+		w.faultCounts.skip("the partition would have had fewer than two replicas")
 		return nil
 	}
 	restart := pick(w, w.crash, w.loseCheckpoints)(n)

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"iter"
 	"math/rand/v2"
@@ -109,8 +110,11 @@ func TestSeeds(t *testing.T) {
 	from, _ := number(fromSeed)
 	count, _ := number(manySeeds)
 	count, begin := cmp.Or(count, defaultSeeds), time.Now()
+	var faults faultCounts
 	for seed := range seeds(t, os.Getenv(oneScenario), from, count) {
-		if w := runSeed(t, seed, false); w.violation != "" {
+		w := runSeed(t, seed, false)
+		faults.add(w.faultCounts)
+		if w.violation != "" {
 			t.Errorf("seed %d: %s", seed, w.violation)
 			if os.Getenv(keepGoing) == "" {
 				if w.trace == nil {
@@ -121,7 +125,13 @@ func TestSeeds(t *testing.T) {
 		}
 	}
 	t.Logf("%d seeds, %s each", count, time.Since(begin)/time.Duration(count))
+	encoded, err := json.Marshal(faults)
+	require.NoError(t, err)
+	fmt.Printf("%s%s\n", faultCountsLabel, encoded)
 }
+
+// faultCountsLabel begins the line in which TestSeeds hands its counts to TestManySeeds.
+const faultCountsLabel = "counts of faults: "
 
 // TestDrills runs one seed of each drill, which must pass and be repeatable. The test of the deliberate faults runs more.
 func TestDrills(t *testing.T) {
@@ -179,15 +189,27 @@ func TestManySeeds(t *testing.T) {
 	}
 	from, _ := number(fromSeed)
 	all := slices.Collect(seeds(t, os.Getenv(oneScenario), from, total))
+	shares := slices.Collect(slices.Chunk(all, 1+len(all)/runtime.NumCPU()))
+	counts := make([]faultCounts, len(shares))
 	var wg sync.WaitGroup
-	for share := range slices.Chunk(all, 1+len(all)/runtime.NumCPU()) {
+	for i, share := range shares {
 		wg.Go(func() {
-			if out, err := simulator(os.Args[0], share[0], len(share)); err != nil {
+			out, err := simulator(os.Args[0], share[0], len(share))
+			if err == nil {
+				_, encoded, _ := strings.Cut(out, faultCountsLabel)
+				err = json.NewDecoder(strings.NewReader(encoded)).Decode(&counts[i])
+			}
+			if err != nil {
 				t.Errorf("%v\n%s", err, out)
 			}
 		})
 	}
 	wg.Wait()
+	var faults faultCounts
+	for _, c := range counts {
+		faults.add(c)
+	}
+	t.Log(faults.String())
 }
 
 // simulator runs seeds in a process of its own. It returns an error if one of them fails.

@@ -30,6 +30,8 @@ type tally struct {
 	// Failed and Skipped name the cases that failed or were skipped unexpectedly.
 	Failed  []string `yaml:"failed,omitempty"`
 	Skipped []string `yaml:"skipped,omitempty"`
+	// Repeated names those of the passed cases that had failed at their first attempt.
+	Repeated []string `yaml:"repeated,omitempty"`
 }
 
 // results holds tallies by client and broker. It has no dates or durations, so an identical run leaves the file unchanged.
@@ -56,7 +58,7 @@ func (r results) encode() ([]byte, error) {
 
 // add records a client's run.
 func (r results) add(broker string, v *verdict) {
-	t := tally{Passed: v.count(passed)}
+	t := tally{Passed: v.count(passed), Repeated: slices.Sorted(slices.Values(v.repeated))}
 	for _, c := range v.results {
 		switch c.outcome {
 		case failed:
@@ -191,6 +193,9 @@ func cell(tallies map[string]tally, broker string, later int) string {
 		return "not run"
 	}
 	parts := []string{fmt.Sprintf("%d passed", t.Passed)}
+	if len(t.Repeated) > 0 {
+		parts = append(parts, "only at the second attempt: "+strings.Join(t.Repeated, ", "))
+	}
 	if later > 0 {
 		parts = append(parts, fmt.Sprintf("%d not served yet", later))
 	}

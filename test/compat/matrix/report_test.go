@@ -53,11 +53,15 @@ func anyClient(clients []client, is func(client) bool) bool {
 func TestRunsChangeOnlyTheirOwnRows(t *testing.T) {
 	r, err := loadResults([]byte("one:\n  kbroker: {passed: 3}\n  Apache Kafka 4.4.0: {passed: 4}\ntwo:\n  kbroker: {passed: 5}\n"))
 	require.NoError(t, err)
-	r.add("kbroker", &verdict{client: client{Name: "one"}, results: []result{
+	r.add("kbroker", &verdict{client: client{Name: "one"}, repeated: []string{"e"}, results: []result{
 		{name: "z", outcome: failed}, {name: "b", outcome: failed}, {name: "c", outcome: passed}, {name: "d", outcome: skipped},
+		{name: "e", outcome: passed},
 	}})
 	assert.Equal(t, results{
-		"one": {"kbroker": {Passed: 1, Failed: []string{"b", "z"}, Skipped: []string{"d"}}, "Apache Kafka 4.4.0": {Passed: 4}},
+		"one": {
+			"kbroker":            {Passed: 2, Failed: []string{"b", "z"}, Skipped: []string{"d"}, Repeated: []string{"e"}},
+			"Apache Kafka 4.4.0": {Passed: 4},
+		},
 		"two": {"kbroker": {Passed: 5}},
 	}, r)
 	b, err := r.encode()
@@ -78,7 +82,7 @@ func TestOverviewSaysYesOnlyIfEverySuiteOfAProductPassed(t *testing.T) {
 }
 
 func TestCellsListMissingCases(t *testing.T) {
-	tallies := map[string]tally{"kbroker": {Passed: 7, Failed: []string{"a", "b"}, Skipped: []string{"c"}}}
-	assert.Equal(t, "7 passed; 2 not served yet; failed: a, b; skipped: c", cell(tallies, "kbroker", 2))
+	tallies := map[string]tally{"kbroker": {Passed: 7, Failed: []string{"a", "b"}, Skipped: []string{"c"}, Repeated: []string{"d"}}}
+	assert.Equal(t, "7 passed; only at the second attempt: d; 2 not served yet; failed: a, b; skipped: c", cell(tallies, "kbroker", 2))
 	assert.Equal(t, "not run", cell(tallies, kafkaName, 0))
 }

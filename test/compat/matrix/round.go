@@ -195,6 +195,7 @@ func (r *round) runAgain(ctx context.Context, v *verdict) error {
 		i := slices.IndexFunc(v.results, func(r result) bool { return r.name == again.name })
 		if i >= 0 && again.outcome == passed {
 			v.notes = append(v.notes, fmt.Sprintf("%s: %s passed at the second attempt; the first: %s", v.client.Name, again.name, v.results[i].detail))
+			v.repeated = append(v.repeated, again.name)
 			v.results[i] = again
 		}
 	}

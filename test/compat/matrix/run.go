@@ -73,6 +73,8 @@ type verdict struct {
 	log     io.WriteCloser
 	results []result
 	faults  []string
+	// repeated names the cases that have passed only at their second attempt.
+	repeated []string
 	// notes are remarks that do not fail the run.
 	notes []string
 	// took excludes the installation and the cluster's start.

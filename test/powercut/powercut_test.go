@@ -78,6 +78,7 @@ func TestPowerCuts(t *testing.T) {
 	t.Run("flush-interval", func(t *testing.T) {
 		t.Parallel()
 		c := newCluster(t, workspace, 1)
+		// A flush interval matters only in a cluster that has opted out of syncing every write.
 		require.NoError(t, c.Nodes()[0].Configure("log.flush.interval.messages="+kafkasDefault))
 		c.survivePowerCuts(c.unsyncedTransactions("flush.ms=100"))
 	})

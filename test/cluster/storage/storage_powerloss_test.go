@@ -24,7 +24,7 @@ const (
 )
 
 // newCrashedCluster writes to three partitions with acks=all and kills all three nodes at once. The nodes in lossy lose what
-// they had not synced.
+// they had not synced. The cluster opts out of syncs, because it would otherwise lose nothing.
 func newCrashedCluster(t *testing.T, minISR int, lossy ...int32) *harness.Cluster {
 	c := harness.NewCluster(t, []string{harness.Combined, harness.Combined, harness.Combined},
 		fmt.Sprint("min.insync.replicas=", minISR), harness.Unsynced)

@@ -40,7 +40,8 @@ const (
 	Tiered    = "remote.storage.enable=true local.retention.ms=2000 "
 	// onTime is a deadline of one year. Without it, tombstones stay for readers for half a minute, and hide most faults of replicas.
 	onTime = "max.compaction.lag.ms=31536000000 "
-	// synced makes acks=1 wait for the sync too, and Unsynced opts out of syncs.
+	// synced makes acks=1 wait for the sync too. Unsynced opts out of syncs, which two of the topics do so that faults and transactions
+	// also meet a cluster with both kinds.
 	synced   = "flush.messages=1 "
 	Unsynced = "flush.messages=9223372036854775807 "
 	// archiveAge is more than the default retention, and less than that of nodeSettings.

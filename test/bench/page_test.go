@@ -48,8 +48,8 @@ func TestTheSummaryComesFromOneRun(t *testing.T) {
 	var table rows
 	for _, name := range summaryNames() {
 		table = append(table, row{id: mixedID, what: name, unit: "ms", rounds: series{[]float64{2, 2, 2}, []float64{4, 4, 4}}})
-		if name == syncedLatency {
-			table[len(table)-1].rounds.ours = []float64{5, 5, 5}
+		if name == baseLoadTail {
+			table[len(table)-1].rounds.ours = []float64{1, 5, 12}
 		}
 	}
 	table.against(apacheKafka)
@@ -60,12 +60,13 @@ func TestTheSummaryComesFromOneRun(t *testing.T) {
 
 | Measured on one node | kbroker | Kafka 5 |
 |---|--:|--:|
-| CPU time at full speed, with records of 100 B to 1 KB | 2–2 CPU-s/GB | 4–4 CPU-s/GB |
-| CPU time to compact a CDC table, with zstd; with lz4 | 2; 2 ms | 4; 4 ms |
+| CPU time to compact a CDC table with zstd | 2 ms | 4 ms |
 | CPU time to compact a changelog | 2 ms | 4 ms |
 | CPU time per record, at 1,000 records per second | 2 ms | 4 ms |
-| Produce latency (p99), at 1,000 records per second | 2 ms | 4 ms |
-| Produce latency (p50) at 20,000 records per second, when only kbroker syncs every write | 5 ms | 4 ms |
+| Produce latency (p99), at 1,000 records per second | 5 ms | 4 ms |
+| CPU time at full speed, with 100 B records and lz4 | 2 ms | 4 ms |
+| Rate of one Java producer with those records | 2 ms | 4 ms |
+| Its rate to one partition with uncompressed 1 KB records, if a sync takes 4 ms | 2 ms | 4 ms |
 
 After.
 `, readFile(t, filepath.Join(root, readmePage)))
@@ -122,6 +123,12 @@ func TestARunReplacesItsRowsAndThePageNamesTheirCommits(t *testing.T) {
 
 	require.NoError(t, updateResults(root, later, table))
 	require.NotRegexp(t, "abc|saturated:", readFile(t, path)+readFile(t, stored))
+}
+
+func TestFiguresOfTheReadmeAreEasyToRead(t *testing.T) {
+	for want, v := range map[string]float64{"0.75": 0.748, "18": 18.2, "1,200": 1234, "640,000": 641_000, "1 million": 998_000, "2.2 million": 2_210_000} {
+		require.Equal(t, want, spoken([]float64{v, v, v}))
+	}
 }
 
 func TestFiguresHaveTheDigitsThatTheRoundsSupport(t *testing.T) {

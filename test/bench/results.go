@@ -76,16 +76,22 @@ func (r result) leads() (factors []float64) {
 
 // supported formats the median of some rounds with as many digits as they agree on. Rounds that are far apart give their range.
 func supported(rounds []float64) string {
-	v, lowest, highest := median(rounds), slices.Min(rounds), slices.Max(rounds)
-	switch firstDigit := math.Pow(10, math.Floor(math.Log10(v))); {
-	case highest > 2*lowest:
+	if lowest, highest := slices.Min(rounds), slices.Max(rounds); highest > 2*lowest {
 		return withDigits(lowest, 2) + "–" + withDigits(highest, 2)
-	case highest-lowest >= firstDigit:
-		return withDigits(v, 1)
-	case highest-lowest >= firstDigit/100:
-		return withDigits(v, 2)
 	}
-	return withDigits(v, 3)
+	return withDigits(median(rounds), supportedDigits(rounds))
+}
+
+// supportedDigits returns the number of digits of the median on which the rounds agree.
+func supportedDigits(rounds []float64) int {
+	spread := slices.Max(rounds) - slices.Min(rounds)
+	switch firstDigit := math.Pow(10, math.Floor(math.Log10(median(rounds)))); {
+	case spread >= firstDigit:
+		return 1
+	case spread >= firstDigit/100:
+		return 2
+	}
+	return 3
 }
 
 // withDigits rounds to significant digits, and writes no exponent.

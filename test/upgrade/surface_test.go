@@ -23,29 +23,33 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kbroker/kbroker/internal/cli/command"
 	"github.com/kbroker/kbroker/test/compat/kafka"
 	"github.com/kbroker/kbroker/test/internal/kit"
 )
 
-var rewrite = flag.Bool("rewrite", false, "record the surface of the last release anew")
+var rewrite = flag.Bool("rewrite", false, "record the surface of this tree as that of its release")
 
-// The commands, flags, JSON fields, configuration keys, metrics, routes and API versions of the last release are all still there.
+// The commands, flags, JSON fields, configuration keys, metrics, routes and API versions of the recorded releases are all still there.
 func TestReleasedSurfaceStillWorks(t *testing.T) {
-	r := last
-	file := "testdata/surface-" + r.name + ".txt"
-	if *rewrite {
-		lines := slices.Sorted(maps.Keys(surfaceOf(t, r.binary)))
-		require.NoError(t, os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o644))
-	}
-	recorded, err := os.ReadFile(file)
-	require.NoError(t, err, "record it with: go test -tags upgrade ./test/upgrade -run ReleasedSurface -rewrite")
 	now := surfaceOf(t, current)
 	if !hasRevision(t, current) {
 		now.add("json version: .commit string") // a binary that does not know its commit omits the field
 	}
-	for line := range strings.Lines(string(recorded)) {
-		if !now[strings.TrimSpace(line)] && !hasUpgradeStep(t, line) {
-			t.Errorf("gone: %s", line)
+	if *rewrite {
+		lines := strings.Join(slices.Sorted(maps.Keys(now)), "\n") + "\n"
+		require.NoError(t, os.WriteFile("testdata/surface-"+command.Release+".txt", []byte(lines), 0o644))
+	}
+	files, err := filepath.Glob("testdata/surface-*.txt")
+	require.NoError(t, err)
+	require.NotEmpty(t, files)
+	for _, file := range files {
+		recorded, err := os.ReadFile(file)
+		require.NoError(t, err)
+		for line := range strings.Lines(string(recorded)) {
+			if !now[strings.TrimSpace(line)] && !hasUpgradeStep(t, line) {
+				t.Errorf("gone since %s: %s", file, line)
+			}
 		}
 	}
 }
@@ -202,6 +206,9 @@ var commandLines = []string{
 
 	"topic alter protected --config retention.ms=-1",
 	"topic describe protected",
+
+	"undo prices --since -1h --until now",
+	"copy prices more-prices --partitions 2",
 }
 
 func (s surface) addRoutes(t *testing.T, console string, routes ...string) {
@@ -244,6 +251,8 @@ func (s surface) addOutputs(c *cluster, binary string) {
 	}
 	c.run("topic create shapes --partitions 1")
 	c.write("shapes", 0, `{"customer":7}`, `{"customer":8}`, `{"buyer":7}`, `{"user":7}`)
+	c.run("topic create prices --partitions 1 --config cleanup.policy=compact")
+	c.write("prices", 0, "tea", "milk")
 	for _, line := range commandLines {
 		out, err := c.try(binary, "%s --json", line)
 		addOutput(line, out, err)

@@ -52,6 +52,24 @@ func TestAnUnreadableEpochFileDoesNotMakeTheLastBatchDamaged(t *testing.T) {
 	require.EqualValues(t, 4, b.part.EpochAt(1))
 }
 
+// The recovery believes the epoch of the last batch. The next election then takes that epoch off the record, because it is too high.
+func TestAWrongEpochInTheOnlyBatchIsFoundOnceALowerOneFollows(t *testing.T) {
+	b := newBench(t, func(c *config.Topic) { c.SegmentBytes = 100 })
+	_, err := b.part.AppendAsFollower(batchOf(t, record.Options{}, "v"), 0)
+	require.NoError(t, err)
+	const byteOfEpoch = 14
+	b.flip(b.part.Segments()[0].LogPath(), byteOfEpoch, 16)
+	b.crash()
+	require.NoError(t, b.part.BecomeLeader(7))
+	_, err = b.part.AppendAsLeader(batchOf(t, record.Options{}, "v"), 7, AppendOptions{})
+	require.NoError(t, err)
+	require.Len(t, b.part.Segments(), 2)
+
+	damage := b.scrub().damage
+	require.Len(t, damage, 1)
+	require.Contains(t, damage[0].Cause, "has leader epoch 4096, and the next one 7")
+}
+
 // epochInAHole is a log whose epoch 3 begins at offset 1, in the segment that a backup ends in.
 type epochInAHole struct{ source, backup *bench }
 

@@ -38,10 +38,21 @@ type damagedRange struct {
 	futureEpoch bool
 }
 
-// explains reports whether a replica has set this very batch aside. If it was not synced, it looks like a record that the leader has lost.
-func (d damagedRange) explains(e dataloss.Event) bool {
-	return d.futureEpoch && e.Kind == dataloss.Truncation && e.Broker == d.node && e.From == d.from && e.Committed == d.to &&
+// explains reports whether a replica has set these very offsets aside. A batch from a future epoch looks like a record that the leader
+// has lost, if it was not synced. So do the offsets of a lost segment, if both files with their epochs are damaged too.
+func (d damagedRange) explains(e dataloss.Event, damagedFiles []nodeFile) bool {
+	isDamaged := func(name string) bool {
+		return slices.Contains(damagedFiles, nodeFile{d.node, filepath.Join(logDir, d.tp.String(), name)})
+	}
+	epochsAreLost := d.flipped == nil && isDamaged(seglog.ManifestFile) && isDamaged("leader-epoch-checkpoint")
+	return (d.futureEpoch || epochsAreLost) && e.Kind == dataloss.Truncation && e.Broker == d.node && e.From == d.from && e.Committed == d.to &&
 		d.tp == model.TopicPartition{Topic: e.Topic, Partition: e.Partition}
+}
+
+// nodeFile is a file on the disk of a node.
+type nodeFile struct {
+	node int32
+	path string
 }
 
 // startDamage adds the faults, which need segments that roll often.
@@ -230,16 +241,18 @@ func (n *node) damageOtherFile(tp model.TopicPartition) {
 
 // damageFile flips a bit in a file, or removes it.
 func (n *node) damageFile(path string, data []byte) {
-	switch {
-	case len(data) == 0:
-	case n.w.chance(300):
+	if len(data) == 0 {
+		return
+	}
+	n.w.damagedFiles = append(n.w.damagedFiles, nodeFile{n.id, path})
+	if n.w.chance(300) {
 		n.w.note(n, "loses %s", path)
 		_ = n.data.Remove(path) // it was just read
-	default:
-		at := n.w.rng.IntN(len(data))
-		n.w.note(n, "has a flipped bit in byte %d of %s", at, path)
-		n.overwrite(path, at, data[at]^1<<n.w.rng.IntN(3))
+		return
 	}
+	at := n.w.rng.IntN(len(data))
+	n.w.note(n, "has a flipped bit in byte %d of %s", at, path)
+	n.overwrite(path, at, data[at]^1<<n.w.rng.IntN(3))
 }
 
 // mayDamage reports whether the cluster must survive this damage. A reassignment may keep any two replicas, and nobody knows of

@@ -121,7 +121,7 @@ func (w *world) dataLost(e dataloss.Event) {
 	case w.givenUp || w.scenario.lossy:
 	case e.Kind == dataloss.IncompleteLeader && w.powerFails: // a disk was replaced, and the controller cannot know what it held
 	case e.Kind == dataloss.IncompleteLeader && w.mayLookLost(e):
-	case slices.ContainsFunc(w.damage, func(d damagedRange) bool { return d.explains(e) }):
+	case slices.ContainsFunc(w.damage, func(d damagedRange) bool { return d.explains(e, w.damagedFiles) }):
 	default:
 		w.fail("a node reports a loss without a cause: %s: %v", e.Kind, e)
 	}

@@ -209,7 +209,9 @@ func TestManySeeds(t *testing.T) {
 	for _, c := range counts {
 		faults.add(c)
 	}
-	t.Log(faults.String())
+	if !t.Failed() {
+		t.Log(faults.String())
+	}
 }
 
 // simulator runs seeds in a process of its own. It returns an error if one of them fails.

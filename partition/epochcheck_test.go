@@ -132,3 +132,23 @@ func TestOnlyEpochsThatAHoleMayHideAreAdopted(t *testing.T) {
 		require.Equal(t, c.want, []int32{b.part.EpochAt(0), b.part.EpochAt(1), b.part.EpochAt(2), b.part.EpochAt(3)}, name)
 	}
 }
+
+// A leader stops without having written in its epoch. The next leader has a batch of the epoch before, which this replica copies.
+func TestAnEpochWithoutRecordsDoesNotClaimALaterBatch(t *testing.T) {
+	for _, manifestIsLost := range []bool{false, true} {
+		b := newBench(t)
+		_, err := b.part.AppendAsFollower(batchOf(t, record.Options{}, "v"), 0)
+		require.NoError(t, err)
+		require.NoError(t, b.part.BecomeLeader(1))
+		require.NoError(t, b.part.Close())
+		if manifestIsLost {
+			b.remove(manifestInTests)
+		}
+		b.open(true)
+		_, err = b.part.AppendAsFollower(batchOf(t, record.Options{BaseOffset: 1}, "v"), 3)
+		require.NoError(t, err)
+		b.crash()
+		require.EqualValues(t, 0, b.part.EpochAt(1), "the manifest is lost: %t", manifestIsLost)
+		require.Empty(t, b.scrub().damage)
+	}
+}

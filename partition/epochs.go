@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math"
 
+	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/partition/epoch"
 )
@@ -20,7 +21,8 @@ const epochFile = "leader-epoch-checkpoint"
 //   - before the recovery point passes them, because the next scan would skip them;
 //   - before compaction or a drop to the tier may remove the first batch of an epoch;
 //   - before a follower writes a gap in which an epoch begins (epochs_copy.go);
-//   - after a truncation, which the file must not outlive.
+//   - after a truncation, which the file must not outlive;
+//   - before a follower writes a batch that an epoch without records in the file would claim (saveWithoutUnreached).
 type leaderEpochs struct {
 	log   *localLog
 	holes *holeTracker
@@ -30,10 +32,12 @@ type leaderEpochs struct {
 	// doubtEnd is the offset below which the epochs have not been compared with the batches yet. A batch with another epoch is no
 	// damage there, because the file may be the one that is wrong.
 	doubtEnd int64
+	// unreached is the highest epoch of the file that Open has dropped because it has no records, or model.NoEpoch.
+	unreached int32
 }
 
 func (e *leaderEpochs) init(log *localLog, holes *holeTracker) {
-	e.log, e.holes, e.doubtEnd = log, holes, math.MaxInt64
+	e.log, e.holes, e.doubtEnd, e.unreached = log, holes, math.MaxInt64, model.NoEpoch
 }
 
 func (e *leaderEpochs) latest() (epoch.Entry, bool) { return e.cache.Latest() }
@@ -89,6 +93,22 @@ func (e *leaderEpochs) cutDurablyFrom(end int64) error {
 		return nil
 	}
 	return e.save()
+}
+
+// fileMayClaim reports whether the file may count a new batch of this epoch to another one.
+func (e *leaderEpochs) fileMayClaim(leaderEpoch int32) bool {
+	return e.unreached != model.NoEpoch && leaderEpoch <= e.unreached
+}
+
+// saveWithoutUnreached is for a batch that the file may claim. Say that this replica led in epoch 5 from offset 150, wrote nothing and
+// stopped. It then copies batch 150 of epoch 4 from the next leader. After a crash, the old file would count that batch to epoch 5, and the
+// replica would truncate it as diverged. Open does not save the file itself, because every idle partition has such an epoch.
+func (e *leaderEpochs) saveWithoutUnreached() error {
+	err := e.save()
+	if err == nil {
+		e.unreached = model.NoEpoch
+	}
+	return err
 }
 
 // cutBelow forgets the epochs of deleted records. The file can wait, because Open does the same again.

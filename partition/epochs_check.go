@@ -101,7 +101,10 @@ func (e *leaderEpochs) checkBeforeRecovery(unlisted offsetRange, fileIsWrong boo
 
 // fitToBounds follows the recovery. The file may be older than a deletion, or have the epochs of records that a crash has taken.
 func (e *leaderEpochs) fitToBounds() {
-	e.cutFrom(e.log.end())
+	latest, _ := e.cache.Latest()
+	if e.cutFrom(e.log.end()) {
+		e.unreached = latest.Epoch
+	}
 	e.cutBelow(e.log.start())
 	e.doubtEnd = min(e.doubtEnd, e.log.end())
 }

@@ -96,7 +96,7 @@ func (c *chunk) append(r *run) error {
 		}
 	}
 	p.mu.Lock()
-	if r.isCompacted(p.LogEndOffset()) && !c.holdsChanging && c.needsChangingLocked(r) { // The lock order makes it give up mu for a moment.
+	if !c.holdsChanging && c.needsChangingLocked(r) { // The lock order makes it give up mu for a moment.
 		p.mu.Unlock()
 		p.changing.Lock()
 		c.holdsChanging = true
@@ -106,11 +106,17 @@ func (c *chunk) append(r *run) error {
 	return c.appendLocked(r)
 }
 
-// needsChangingLocked reports whether a run needs more than an append. A gap does if the manifest does not allow it yet, if an epoch begins
-// in it, or if it is too wide for one segment.
+// needsChangingLocked reports whether a run needs more than an append, as it does if the epoch file contradicts it. A gap does if the
+// manifest does not allow it yet, if an epoch begins in it, or if it is too wide for one segment.
 func (c *chunk) needsChangingLocked(r *run) bool {
 	p := c.p
 	end := p.LogEndOffset()
+	if p.epochs.fileMayClaim(r.epoch) {
+		return true
+	}
+	if !r.isCompacted(end) {
+		return false
+	}
 	unlisted := r.gapless > max(end, p.GapsBelow()) || (r.thinned && r.end > p.GapsBelow())
 	return unlisted || len(p.epochs.missedBefore(r, c.source)) > 0 || exceedsSegmentSpan(r.end-1, end)
 }
@@ -126,6 +132,11 @@ func (c *chunk) appendLocked(r *run) error {
 	if e, ok := p.epochs.latest(); r.epoch < model.NoEpoch || (ok && r.epoch < e.Epoch) {
 		return c.refuse(r.end, fmt.Errorf("the leader sent a batch of epoch %d for offset %d, the log has records of epoch %d",
 			r.epoch, r.base, e.Epoch))
+	}
+	if p.epochs.fileMayClaim(r.epoch) {
+		if err := p.epochs.saveWithoutUnreached(); err != nil {
+			return p.log.ioFailed(err)
+		}
 	}
 	if r.isCompacted(p.LogEndOffset()) {
 		if err := c.allowGapsLocked(r); err != nil {

@@ -224,14 +224,14 @@ eos: ## exactly once while brokers and clients are killed: FOR=5m CLIENTS=kgo,ja
 
 chaos: SEEDS = 1
 chaos: SICK_CASES = $(or $(SICK),$(if $(RUN)$(SEED)$(ZONES)$(NAMES),,kbroker/(cut-off/leader|syncs-hang/controller)))
-chaos: ## three real nodes with all features, through faults and operators' mistakes: SEED=7 SEEDS=20 PARALLEL=4 ACTIONS=9 RUN=flip KBROKER=binary; T=10m also looks for leaks; SICK=kbroker measures how long a sick node stalls real clients; ZONES=1 takes nine brokers through the loss of zones; NAMES=1 takes nodes with host names through faults of DNS, reused addresses and pauses
+chaos: ## three real nodes with all features, through faults and operators' mistakes: SEED=7 SEEDS=20 PARALLEL=2 ACTIONS=9 RUN=flip KBROKER=binary; T=10m also looks for leaks; SICK=kbroker measures how long a sick node stalls real clients; ZONES=1 takes nine brokers through the loss of zones; NAMES=1 takes nodes with host names through faults of DNS, reused addresses and pauses
 ifdef ZONES
 	$(GO) test -v -count=1 -timeout 0 -run '^TestZoneFails$$' ./test/chaos -chaos.zones '$(or $(RUN),.)' $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')
 else ifdef NAMES
 	$(GO) test -v -count=1 -timeout 0 -parallel $(or $(PARALLEL),2) -run '^TestNamesAndPauses$$' ./test/chaos -chaos.names '$(or $(RUN),.)' -chaos.timed \
 	  -chaos.seed $(or $(SEED),1) -chaos.seeds $(SEEDS) -chaos.actions $(or $(ACTIONS),9) $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')
 else ifndef SICK
-	$(GO) test -v -count=1 -timeout 0 -parallel $(or $(PARALLEL),4) -run '^TestClusterUnderChaos$$' ./test/chaos -chaos.seed $(or $(SEED),1) -chaos.seeds $(SEEDS) \
+	$(GO) test -v -count=1 -timeout 0 -parallel $(or $(PARALLEL),2) -run '^TestClusterUnderChaos$$' ./test/chaos -chaos.seed $(or $(SEED),1) -chaos.seeds $(SEEDS) \
 	  -chaos.actions $(or $(ACTIONS),9) -chaos.only '$(RUN)' $(if $(filter file,$(origin T)),,-chaos.for $(T)) $(if $(KBROKER),-kbroker '$(abspath $(KBROKER))')
 endif
 	$(if $(SICK_CASES),$(GO) test -v -count=1 -timeout 0 -parallel $(or $(PARALLEL),2) -run '^TestSickNode$$' ./test/chaos -chaos.sick '$(SICK_CASES)' \

@@ -34,18 +34,20 @@ type damagedRange struct {
 	from, to int64
 	// flipped is the beginning of the batch, with its header and its flipped bit. It is nil for a lost file.
 	flipped []byte
-	// futureEpoch is set if the flip has given the last batch of a segment a leader epoch that does not exist yet.
-	futureEpoch bool
+	// hidesEpoch is set if a flip has hit the first batch of a leader epoch, or has given the last batch of a segment an epoch that does
+	// not exist yet.
+	hidesEpoch bool
 }
 
-// explains reports whether a replica has set these very offsets aside. A batch from a future epoch looks like a record that the leader
-// has lost, if it was not synced. So do the offsets of a lost segment, if both files with their epochs are damaged too.
+// explains reports whether a replica has set these very offsets aside, because it could not know their leader epoch. They then look like
+// records that the leader has lost. That happens if they were not synced and either begin an epoch or have got one from the future. It
+// also happens if both files with the epochs are damaged too.
 func (d damagedRange) explains(e dataloss.Event, damagedFiles []nodeFile) bool {
 	isDamaged := func(name string) bool {
 		return slices.Contains(damagedFiles, nodeFile{d.node, filepath.Join(logDir, d.tp.String(), name)})
 	}
-	epochsAreLost := d.flipped == nil && isDamaged(seglog.ManifestFile) && isDamaged("leader-epoch-checkpoint")
-	return (d.futureEpoch || epochsAreLost) && e.Kind == dataloss.Truncation && e.Broker == d.node && e.From == d.from && e.Committed == d.to &&
+	epochsAreLost := isDamaged(seglog.ManifestFile) && isDamaged("leader-epoch-checkpoint")
+	return (d.hidesEpoch || epochsAreLost) && e.Kind == dataloss.Truncation && e.Broker == d.node && e.From == d.from && e.Committed == d.to &&
 		d.tp == model.TopicPartition{Topic: e.Topic, Partition: e.Partition}
 }
 
@@ -169,7 +171,9 @@ func (n *node) flipInBatch(tp model.TopicPartition) {
 	if b.LeaderEpoch() != before && n.w.isPlausibleEpoch(tp, batches, i) || b.BaseOffset() != d.from && liesInGap(path, batches, i) {
 		return
 	}
-	d.flipped, d.futureEpoch = b[:max(record.HeaderSize, at+1)], i == len(batches)-1 && b.LeaderEpoch() > n.w.image.Partition(tp).LeaderEpoch
+	beginsEpoch := i > 0 && batches[i-1].LeaderEpoch() < before
+	isFuture := i == len(batches)-1 && b.LeaderEpoch() > n.w.image.Partition(tp).LeaderEpoch
+	d.flipped, d.hidesEpoch = b[:max(record.HeaderSize, at+1)], beginsEpoch || isFuture
 	n.w.note(n, "has a flipped bit in byte %d of offsets %d to %d in %s", at, d.from, d.to-1, path)
 	n.w.damage = append(n.w.damage, d)
 	n.overwrite(path, len(slices.Concat(batches[:i]...))+at, b[at])

@@ -81,6 +81,8 @@ type group struct {
 	protocolType    string // empty for a simple group
 	protocol        *string
 	leader          string // member id, empty without members
+	// replayedEnd is the log offset after the record that the group was loaded from, or 0.
+	replayedEnd int64
 
 	members []*member // in the order of joining (group.G5)
 	byID    map[string]*member

@@ -29,7 +29,7 @@ func (*Groups) Check(r coordinator.Record) error {
 }
 
 // Replay implements kind.Groups. A record holds the whole group, so it replaces what was there.
-func (s *Groups) Replay(_ coordinator.Position, r coordinator.Record) (string, error) {
+func (s *Groups) Replay(at coordinator.Position, r coordinator.Record) (string, error) {
 	var k kmsg.GroupMetadataKey
 	if err := k.ReadFrom(r.Key); err != nil {
 		return "", fmt.Errorf("%w: group key of %d bytes: %w", coordinator.ErrRecord, len(r.Key), err)
@@ -42,6 +42,7 @@ func (s *Groups) Replay(_ coordinator.Position, r coordinator.Record) (string, e
 	if err != nil {
 		return "", err
 	}
+	g.replayedEnd = at.Offset + 1
 	s.addGroup(g)
 	if now := s.env.WriteTime; !now.IsZero() { // Another kind has just converted the group.
 		s.activate(now, g)

@@ -25,8 +25,7 @@ func (s *Groups) Sync(now time.Time, req *kmsg.SyncGroupRequest, reply func(*kms
 	m := g.byID[req.MemberID]
 	s.markSynced(g, m)
 	if g.state == Stable {
-		reply(g.syncResponse(m))
-		return coordinator.ReadOnly()
+		return s.replyOnceCommitted(g, g.syncResponse(m), reply)
 	}
 	m.answerSync(kind.SyncError(kerr.RebalanceInProgress)) // The member has given up on its earlier request.
 	m.sync = reply
@@ -34,6 +33,22 @@ func (s *Groups) Sync(now time.Time, req *kmsg.SyncGroupRequest, reply func(*kms
 		return coordinator.ReadOnly() // The assignment has yet to arrive or to be committed.
 	}
 	return s.assign(now, g, req)
+}
+
+// replyOnceCommitted waits only just after a load. That reads to the end of the log, so a stable group may have an assignment that the
+// previous coordinator has not committed, and that the next one would lack.
+func (s *Groups) replyOnceCommitted(g *group, resp *kmsg.SyncGroupResponse, reply func(*kmsg.SyncGroupResponse)) coordinator.Result {
+	if g.replayedEnd <= s.env.HighWatermark() {
+		reply(resp)
+		return coordinator.ReadOnly()
+	}
+	return coordinator.Result{Then: func(_ time.Time, err error) coordinator.Result {
+		if err != nil {
+			resp = kind.SyncError(coordinator.ErrorOf(err))
+		}
+		reply(resp)
+		return coordinator.ReadOnly()
+	}}
 }
 
 func validateSync(g *group, req *kmsg.SyncGroupRequest) *kerr.Error {

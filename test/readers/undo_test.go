@@ -19,9 +19,15 @@ func TestUndoKeepsATableRight(t *testing.T) {
 		t.Skip("run make tables")
 	}
 	const target = "t --partitioner java"
+	workspace, commands := kit.Workspace(t), *binary
+	if commands == "" { // Nothing builds kbroker for a cluster of Apache Kafka.
+		var err error
+		commands, err = workspace.Broker("")
+		require.NoError(t, err)
+	}
 	for _, software := range []kafka.Software{kafka.KBroker, kafka.ApacheKafka} {
 		t.Run(string(software), func(t *testing.T) {
-			started := kit.Start(t, kit.Workspace(t), kafka.Options{Nodes: 1, Software: software, Binary: *binary},
+			started := kit.Start(t, workspace, kafka.Options{Nodes: 1, Software: software, Binary: commands},
 				"log.cleaner.backoff.ms=200", "log.initial.task.delay.ms=0")
 			c := tableCluster{cluster: &cluster{Cluster: started}}
 			c.Run("topic create t -p 2 -c cleanup.policy=compact -c min.compaction.lag.ms=1d")

@@ -1,8 +1,13 @@
 package auditlog
 
 import (
+	"encoding"
+	"encoding/json"
+	"fmt"
 	"maps"
+	"reflect"
 	"slices"
+	"unicode/utf8"
 )
 
 // Details holds the content of an action. Its values must be encodable as JSON, and none may be a secret.
@@ -10,14 +15,14 @@ type Details map[string]any
 
 // encode returns the details as JSON. If that is longer than limit, it returns an object with the beginning of that text.
 func (d Details) encode(limit int) []byte {
-	encoded := marshal(excerptOfMap(&excerpt{room: limit}, d))
+	encoded := marshal((&excerpt{room: limit}).of(d))
 	if len(encoded) > limit {
 		return marshal(Details{"truncated": clip(string(encoded), limit)})
 	}
 	return encoded
 }
 
-// excerpt copies details until their texts have more bytes than a line can hold. A request can bring tens of megabytes of text, and
+// excerpt copies details until they have more bytes than a line can hold. A request can bring tens of megabytes of text, and
 // JSON makes control characters six times as long, so the rest must not reach the encoder (auditlog.AU1). The copy is made in the
 // encoder's order, and thus begins as the whole would.
 type excerpt struct {
@@ -25,43 +30,68 @@ type excerpt struct {
 	room int
 }
 
-func excerptOfMap[V any](e *excerpt, d map[string]V) Details {
-	if d == nil {
-		return nil
-	}
-	copied := Details{}
-	for _, name := range slices.Sorted(maps.Keys(d)) {
-		if e.room < 0 {
-			break
-		}
-		e.room -= len(name)
-		copied[name] = e.ofValue(d[name])
-	}
-	return copied
-}
-
-func (e *excerpt) ofValue(value any) any {
+// of cuts texts, lists and maps of any type. Structs stay whole, so none may hold a client's text.
+func (e *excerpt) of(value any) any {
 	switch v := value.(type) {
-	case Details:
-		return excerptOfMap(e, v)
-	case map[string]string:
-		return excerptOfMap(e, v)
-	case []string:
+	case json.RawMessage:
+		return e.ofJSON(v)
+	case json.Marshaler, encoding.TextMarshaler, []byte:
+		return value
+	}
+	e.room-- // Every value takes a byte at least.
+	switch v := reflect.Indirect(reflect.ValueOf(value)); {
+	case v.Kind() == reflect.String:
+		return e.ofText(v.String())
+	case v.Kind() == reflect.Slice && !v.IsNil():
 		return e.ofList(v)
-	case string:
-		e.room -= len(v)
-	case *string:
-		e.room -= len(orEmpty(v))
+	case v.Kind() == reflect.Map && !v.IsNil():
+		return e.ofMap(v)
 	}
 	return value
 }
 
-func (e *excerpt) ofList(list []string) []string {
-	for i, text := range list {
-		if e.room < 0 {
-			return list[:i]
-		}
-		e.room -= len(text) + len(`""`) // Even empty texts fill a line.
+// bytesToKeep is a little more than the room, so that a character which is cut in two lies beyond the limit.
+func (e *excerpt) bytesToKeep() int { return max(e.room, 0) + utf8.UTFMax }
+
+func (e *excerpt) ofText(text string) string {
+	text = text[:min(len(text), e.bytesToKeep())]
+	e.room -= len(text)
+	return text
+}
+
+// ofJSON turns JSON that is too long into a text, because a part of it would not be valid.
+func (e *excerpt) ofJSON(raw json.RawMessage) any {
+	if len(raw) > e.room {
+		return e.ofText(string(raw[:min(len(raw), e.bytesToKeep())]))
 	}
-	return list
+	e.room -= len(raw)
+	return raw
+}
+
+func (e *excerpt) ofList(list reflect.Value) []any {
+	copied := []any{}
+	for i := 0; i < list.Len() && e.room >= 0; i++ {
+		copied = append(copied, e.of(list.Index(i).Interface()))
+	}
+	return copied
+}
+
+func (e *excerpt) ofMap(m reflect.Value) Details {
+	values := make(map[string]reflect.Value, m.Len())
+	for key, value := range m.Seq2() {
+		name := key.String()
+		if key.Kind() != reflect.String {
+			name = fmt.Sprint(key)
+		}
+		values[name] = value
+	}
+	copied := Details{}
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		if e.room < 0 {
+			break
+		}
+		shown := e.ofText(name)
+		copied[shown] = e.of(values[name].Interface())
+	}
+	return copied
 }

@@ -254,6 +254,7 @@ func TestLinesHoldNoControlCharacters(t *testing.T) {
 func TestLargeDetailsAreCutBeforeTheyAreEncoded(t *testing.T) { // auditlog.AU1
 	const count, textBytes = 2000, 2000
 	text := strings.Repeat("\x01", textBytes)
+	long := strings.Repeat(text, count/16)
 	configs := Details{}
 	for i := range count {
 		configs[fmt.Sprint("name", i)] = &text
@@ -268,6 +269,11 @@ func TestLargeDetailsAreCutBeforeTheyAreEncoded(t *testing.T) { // auditlog.AU1
 		"nested values": {"configs": configs, "empty": Details(nil), "partitions": 3},
 		"names":         names,
 		"properties":    {"adopted": []string{}, "properties": properties},
+		"one text":      {"properties": map[string]string{"a": long}},
+		"one name":      {"configs": Details{long: nil}},
+		"named text":    {"outcome": Outcome(long)},
+		"numbers":       {"replicas": map[int32][]int32{7: make([]int32, count*textBytes/4), 10: {1}}},
+		"raw JSON":      {"config": map[string]json.RawMessage{"a": json.RawMessage(`"` + strings.Repeat("\x7f", count*textBytes/4) + `"`)}},
 		"empty texts":   {"topics": make([]string, count*textBytes/4)},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -280,7 +286,11 @@ func TestLargeDetailsAreCutBeforeTheyAreEncoded(t *testing.T) { // auditlog.AU1
 
 			var l struct{ Details map[string]string }
 			require.NoError(t, json.Unmarshal(encoded, &l))
-			require.Equal(t, map[string]string{"truncated": clip(string(marshal(details)), shortDetails)}, l.Details)
+			whole := clip(string(marshal(details)), shortDetails)
+			if name == "raw JSON" { // A part of it can only be shown as a text.
+				whole = strings.Replace(whole, `:"`, `:"\"`, 1)[:shortDetails] + "..."
+			}
+			require.Equal(t, map[string]string{"truncated": whole}, l.Details)
 		})
 	}
 }
@@ -288,7 +298,8 @@ func TestLargeDetailsAreCutBeforeTheyAreEncoded(t *testing.T) { // auditlog.AU1
 func TestDetailsThatFitStayAsTheyAre(t *testing.T) {
 	details := Details{
 		"none": []string(nil), "empty": []string{}, "no map": Details(nil), "no value": (*string)(nil), "number": 7,
-		"nested": Details{"list": []string{"a", ""}, "value": new("b")}, "text": strings.Repeat("x", shortDetails-200),
+		"raw": json.RawMessage(`{"a":1}`), "replicas": map[int32][]int32{0: {1, 2}}, "time": time.Unix(0, 0).UTC(),
+		"nested": Details{"list": []string{"a", ""}, "value": new("b")}, "text": strings.Repeat("x", shortDetails-300),
 	}
 	e := Event{Kind: Change, Outcome: Failure, Details: details}
 	var l line

@@ -43,6 +43,6 @@
 //	    connection is reset, or it is broken off.
 //	server.S15 Handshakes, large responses and the codecs of large Produce requests compute in turns (package compute). No turn is held
 //	    while a socket is read or written, or while a handler waits. Small requests, fetches and the requests of nodes take none.
-//	server.S16 When the server stops, a connection ends as soon as its requests are answered. One on which an application's Fetch waits
-//	    ends at once, without an answer, unless a Produce has arrived behind that Fetch.
+//	server.S16 When the server stops, a connection reads no further request, and ends as soon as those that it has read are answered. One
+//	    on which an application's Fetch waits ends at once, without an answer, unless the next request is a Produce.
 package server

@@ -35,7 +35,7 @@ func (s *Groups) Sync(now time.Time, req *kmsg.SyncGroupRequest, reply func(*kms
 	return s.assign(now, g, req)
 }
 
-// replyOnceCommitted waits only just after a load. That reads to the end of the log, so a stable group may have an assignment that the
+// replyOnceCommitted waits only just after a load or a conversion. A load reads to the end of the log, so a stable group may have an assignment that the
 // previous coordinator has not committed, and that the next one would lack.
 func (s *Groups) replyOnceCommitted(g *group, resp *kmsg.SyncGroupResponse, reply func(*kmsg.SyncGroupResponse)) coordinator.Result {
 	if g.replayedEnd <= s.env.HighWatermark() {

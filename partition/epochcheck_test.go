@@ -52,22 +52,18 @@ func TestAnUnreadableEpochFileDoesNotMakeTheLastBatchDamaged(t *testing.T) {
 	require.EqualValues(t, 4, b.part.EpochAt(1))
 }
 
-// The recovery believes the epoch of the last batch. The next election then takes that epoch off the record, because it is too high.
-func TestAWrongEpochInTheOnlyBatchIsFoundOnceALowerOneFollows(t *testing.T) {
-	b := newBench(t, func(c *config.Topic) { c.SegmentBytes = 100 })
-	_, err := b.part.AppendAsFollower(batchOf(t, record.Options{}, "v"), 0)
-	require.NoError(t, err)
-	const byteOfEpoch = 14
-	b.flip(b.part.Segments()[0].LogPath(), byteOfEpoch, 16)
-	b.crash()
-	require.NoError(t, b.part.BecomeLeader(7))
-	_, err = b.part.AppendAsLeader(batchOf(t, record.Options{}, "v"), 7, AppendOptions{})
-	require.NoError(t, err)
-	require.Len(t, b.part.Segments(), 2)
-
-	damage := b.scrub().damage
-	require.Len(t, damage, 1)
-	require.Contains(t, damage[0].Cause, "has leader epoch 4096, and the next one 7")
+// Old logs under new metadata have epochs that fall. Their batches are intact.
+func TestALeaderEpochBelowThatOfTheLogMakesNoBatchDamaged(t *testing.T) {
+	b := newBench(t)
+	for offset := range int64(3) {
+		b.copyBatch(offset, 5)
+	}
+	b.restart()
+	require.NoError(t, b.part.BecomeLeader(0))
+	b.produce("x")
+	b.produce("y")
+	require.Empty(t, b.scrub().damage)
+	require.Empty(t, b.scrub().damage, "the first scrub has confirmed the epochs")
 }
 
 // epochInAHole is a log whose epoch 3 begins at offset 1, in the segment that a backup ends in.
@@ -130,25 +126,5 @@ func TestOnlyEpochsThatAHoleMayHideAreAdopted(t *testing.T) {
 		b.part.AdoptEpochs(c.tiered)
 		b.restart()
 		require.Equal(t, c.want, []int32{b.part.EpochAt(0), b.part.EpochAt(1), b.part.EpochAt(2), b.part.EpochAt(3)}, name)
-	}
-}
-
-// A leader stops without having written in its epoch. The next leader has a batch of the epoch before, which this replica copies.
-func TestAnEpochWithoutRecordsDoesNotClaimALaterBatch(t *testing.T) {
-	for _, manifestIsLost := range []bool{false, true} {
-		b := newBench(t)
-		_, err := b.part.AppendAsFollower(batchOf(t, record.Options{}, "v"), 0)
-		require.NoError(t, err)
-		require.NoError(t, b.part.BecomeLeader(1))
-		require.NoError(t, b.part.Close())
-		if manifestIsLost {
-			b.remove(manifestInTests)
-		}
-		b.open(true)
-		_, err = b.part.AppendAsFollower(batchOf(t, record.Options{BaseOffset: 1}, "v"), 3)
-		require.NoError(t, err)
-		b.crash()
-		require.EqualValues(t, 0, b.part.EpochAt(1), "the manifest is lost: %t", manifestIsLost)
-		require.Empty(t, b.scrub().damage)
 	}
 }

@@ -32,7 +32,7 @@ type leaderEpochs struct {
 	// doubtEnd is the offset below which the epochs have not been compared with the batches yet. A batch with another epoch is no
 	// damage there, because the file may be the one that is wrong.
 	doubtEnd int64
-	// unreached is the highest epoch of the file that Open has dropped because it has no records, or model.NoEpoch.
+	// unreached is the highest epoch that the file may have although the log has no records of it, or model.NoEpoch.
 	unreached int32
 }
 
@@ -95,10 +95,13 @@ func (e *leaderEpochs) cutDurablyFrom(end int64) error {
 	return e.save()
 }
 
-// fileMayClaim reports whether the file may count a new batch of this epoch to another one.
-func (e *leaderEpochs) fileMayClaim(leaderEpoch int32) bool {
-	return e.unreached != model.NoEpoch && leaderEpoch <= e.unreached
+// fileMayClaim reports whether the file may count the batches of a run, or the gap before them, to an epoch without records.
+func (e *leaderEpochs) fileMayClaim(r *run) bool {
+	return e.unreached != model.NoEpoch && (r.epoch <= e.unreached || r.base > e.log.end())
 }
+
+// distrustFile is for a file that may have any epochs beyond the log end.
+func (e *leaderEpochs) distrustFile() { e.unreached = math.MaxInt32 }
 
 // saveWithoutUnreached is for a batch that the file may claim. Say that this replica led in epoch 5 from offset 150, wrote nothing and
 // stopped. It then copies batch 150 of epoch 4 from the next leader. After a crash, the old file would count that batch to epoch 5, and the

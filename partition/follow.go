@@ -111,7 +111,7 @@ func (c *chunk) append(r *run) error {
 func (c *chunk) needsChangingLocked(r *run) bool {
 	p := c.p
 	end := p.LogEndOffset()
-	if p.epochs.fileMayClaim(r.epoch) {
+	if p.epochs.fileMayClaim(r) {
 		return true
 	}
 	if !r.isCompacted(end) {
@@ -133,7 +133,7 @@ func (c *chunk) appendLocked(r *run) error {
 		return c.refuse(r.end, fmt.Errorf("the leader sent a batch of epoch %d for offset %d, the log has records of epoch %d",
 			r.epoch, r.base, e.Epoch))
 	}
-	if p.epochs.fileMayClaim(r.epoch) {
+	if p.epochs.fileMayClaim(r) {
 		if err := p.epochs.saveWithoutUnreached(); err != nil {
 			return p.log.ioFailed(err)
 		}
@@ -233,7 +233,8 @@ func (c *chunk) finish() {
 	defer p.mu.Unlock()
 	if c.epochsSavedTo > p.LogEndOffset() && p.Err() == nil {
 		if err := p.epochs.save(); err != nil {
-			_ = p.log.ioFailed(err) // On a full disk the next Flush saves them, and Open compares them with the batches.
+			p.epochs.distrustFile()
+			_ = p.log.ioFailed(err) // On a full disk, the next append or Flush saves them.
 		}
 	}
 }

@@ -240,15 +240,11 @@ func (c *Checker) judgeEpoch(h *record.Header) (cause string) {
 		return ""
 	}
 	want, certain := c.x.Epoch(max(h.BaseOffset, c.x.Start))
-	if h.LeaderEpoch == want {
-		return ""
-	}
-	following, followingIsCertain := c.x.Epoch(h.LastOffset() + 1)
 	switch got := h.LeaderEpoch; {
+	case got == want:
+		return ""
 	case certain:
 		return fmt.Sprintf("the batch at offset %d has leader epoch %d instead of %d", h.BaseOffset, got, want)
-	case followingIsCertain && got > following: // Epochs only grow, also from one segment to the next.
-		return fmt.Sprintf("the batch at offset %d has leader epoch %d, and the next one %d", h.BaseOffset, got, following)
 	case got == model.NoEpoch: // written before Kafka had epochs
 		return ""
 	case want >= 0 && !c.EpochsDiffer && c.nextAgrees(h): // a wrong record would rarely concern a single batch

@@ -42,19 +42,33 @@ type damagedRange struct {
 // explains reports whether a replica has set these very offsets aside, because it could not know their leader epoch. They then look like
 // records that the leader has lost. That happens if they were not synced and either begin an epoch or have got one from the future. It
 // also happens if both files with the epochs are damaged too.
-func (d damagedRange) explains(e dataloss.Event, damagedFiles []nodeFile) bool {
-	isDamaged := func(name string) bool {
-		return slices.Contains(damagedFiles, nodeFile{d.node, filepath.Join(logDir, d.tp.String(), name)})
-	}
-	epochsAreLost := isDamaged(seglog.ManifestFile) && isDamaged("leader-epoch-checkpoint")
-	return (d.hidesEpoch || epochsAreLost) && e.Kind == dataloss.Truncation && e.Broker == d.node && e.From == d.from && e.Committed == d.to &&
-		d.tp == model.TopicPartition{Topic: e.Topic, Partition: e.Partition}
+func (d damagedRange) explains(e dataloss.Event, files []damagedFile) bool {
+	copies := damageToEpochs(files, d.node, filepath.Join(logDir, d.tp.String()))
+	return (d.hidesEpoch || (copies.manifest && copies.epochFile)) && e.Kind == dataloss.Truncation && e.Broker == d.node &&
+		e.From == d.from && e.Committed == d.to && d.tp == model.TopicPartition{Topic: e.Topic, Partition: e.Partition}
 }
 
-// nodeFile is a file on the disk of a node.
-type nodeFile struct {
-	node int32
-	path string
+// damagedFile is a file without records that has a flipped bit, or is removed.
+type damagedFile struct {
+	node    int32
+	path    string
+	removed bool
+}
+
+// epochDamage says which of the two files with the leader epochs of a log are damaged.
+type epochDamage struct{ manifest, epochFile, flippedEpochFile bool }
+
+func damageToEpochs(files []damagedFile, node int32, folder string) (d epochDamage) {
+	for _, f := range files {
+		switch {
+		case f.node != node:
+		case f.path == filepath.Join(folder, seglog.ManifestFile):
+			d.manifest = true
+		case f.path == filepath.Join(folder, "leader-epoch-checkpoint"):
+			d.epochFile, d.flippedEpochFile = true, d.flippedEpochFile || !f.removed
+		}
+	}
+	return d
 }
 
 // startDamage adds the faults, which need segments that roll often.
@@ -162,13 +176,16 @@ func (n *node) flipInBatch(tp model.TopicPartition) {
 	b := batches[i]
 	d := damagedRange{node: n.id, tp: tp, from: b.BaseOffset(), to: b.NextOffset()}
 	if !n.w.mayDamage(d) {
+		n.w.faultCounts.skip(onlyCopy)
 		return
 	}
 	const uncovered = 21 // the bytes up to the end of the CRC
 	at := n.w.rng.IntN(pick(n.w, uncovered, uncovered, record.HeaderSize, len(b)))
 	before := b.LeaderEpoch()
 	b[at] ^= 1 << n.w.rng.IntN(8)
-	if b.LeaderEpoch() != before && n.w.isPlausibleEpoch(tp, batches, i) || b.BaseOffset() != d.from && liesInGap(path, batches, i) {
+	epochPasses := n.w.isPlausibleEpoch(tp, batches, i) || (b.LeaderEpoch() > before && n.hasOnlyBatch(tp, b))
+	if b.LeaderEpoch() != before && epochPasses || b.BaseOffset() != d.from && liesInGap(path, batches, i) {
+		n.w.faultCounts.skip("no check can find the flipped bit")
 		return
 	}
 	beginsEpoch := i > 0 && batches[i-1].LeaderEpoch() < before
@@ -177,6 +194,12 @@ func (n *node) flipInBatch(tp model.TopicPartition) {
 	n.w.note(n, "has a flipped bit in byte %d of offsets %d to %d in %s", at, d.from, d.to-1, path)
 	n.w.damage = append(n.w.damage, d)
 	n.overwrite(path, len(slices.Concat(batches[:i]...))+at, b[at])
+}
+
+// hasOnlyBatch reports whether the node's log consists of one batch. With a higher epoch, that looks like an old log under new metadata.
+func (n *node) hasOnlyBatch(tp model.TopicPartition, b record.Batch) bool {
+	_, log := n.localSegments(tp)
+	return len(log) == len(b)
 }
 
 // liesInGap reports whether a batch with a changed base offset still lies between its neighbors. No checksum covers that offset either,
@@ -221,6 +244,7 @@ func (n *node) loseSegment(tp model.TopicPartition) {
 	}
 	d := damagedRange{node: n.id, tp: tp, from: batches[0].BaseOffset(), to: batches[len(batches)-1].NextOffset()}
 	if !n.w.mayDamage(d) {
+		n.w.faultCounts.skip(onlyCopy)
 		return
 	}
 	endings := pick(n.w, []string{".log"}, []string{".log", ".index", ".timeindex", ".txnindex"})
@@ -248,8 +272,16 @@ func (n *node) damageFile(path string, data []byte) {
 	if len(data) == 0 {
 		return
 	}
-	n.w.damagedFiles = append(n.w.damagedFiles, nodeFile{n.id, path})
-	if n.w.chance(300) {
+	f := damagedFile{node: n.id, path: path, removed: n.w.chance(300)}
+	files := append(slices.Clip(n.w.damagedFiles), f)
+	// Only the manifest has a checksum. Without it, a wrong epoch file may outweigh the only batch of an epoch. The partition then
+	// keeps that batch, and waits for an operator.
+	if d := damageToEpochs(files, n.id, filepath.Dir(path)); d.manifest && d.flippedEpochFile {
+		n.w.faultCounts.skip("a wrong epoch file would have been the only record of the epochs")
+		return
+	}
+	n.w.damagedFiles = files
+	if f.removed {
 		n.w.note(n, "loses %s", path)
 		_ = n.data.Remove(path) // it was just read
 		return

@@ -11,12 +11,15 @@ import (
 // need not survive. If that became common, the runs would pass and test little, so the counts are printed.
 type faultCounts struct {
 	Drawn int
-	// Skipped has those of the drawn faults that did not strike, or only in part, by reason.
+	// Skipped counts those that did not strike, by reason. A fault that damages several files can count once for each.
 	Skipped map[string]int
 }
 
-// noPartition is the reason for which several kinds of faults are skipped.
-const noPartition = "there was no partition to change"
+// These are the reasons for which several kinds of faults are skipped.
+const (
+	noPartition = "there was no partition to change"
+	onlyCopy    = "the damage might have hit the only copy"
+)
 
 func (c *faultCounts) skip(reason string) {
 	c.add(faultCounts{Skipped: map[string]int{reason: 1}})
@@ -36,7 +39,7 @@ func (c *faultCounts) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%d random faults were drawn", c.Drawn)
 	for _, reason := range slices.Sorted(maps.Keys(c.Skipped)) {
-		fmt.Fprintf(&b, "\n%d of them were skipped, because %s", c.Skipped[reason], reason)
+		fmt.Fprintf(&b, "\n%d faults or parts of them were skipped, because %s", c.Skipped[reason], reason)
 	}
 	return b.String()
 }

@@ -65,7 +65,7 @@ type world struct {
 	finalChecks []func()
 	damage      []damagedRange
 	// damagedFiles lists the damaged files that hold no records.
-	damagedFiles []nodeFile
+	damagedFiles []damagedFile
 	// reported holds the losses that the nodes have reported.
 	reported []dataloss.Event
 	// twoClusters is set while empty nodes may found a second cluster. The metadata is not checked meanwhile.

@@ -58,8 +58,10 @@ func TestOldNodesKeepTheirShortNames(t *testing.T) {
 	broker.Run("sudo systemctl stop kbroker") // The migration waits while a node runs 0.7.0.
 	for _, m := range machines {
 		m.Run(install)
-		restart(m)
 	}
+	combined.Run("sudo systemctl restart kbroker") // The cluster is healthy only once the stopped broker is back.
+	restart(broker)
+	restart(machines[2])
 	const names = `(?s)kafka1:9092.*kafka2:9092.*kafka3\.prod\.example:9092`
 	require.Regexp(t, names, broker.Run("kbroker broker list"))
 	require.NotContains(t, broker.Run(journal), "starting again")

@@ -65,7 +65,11 @@ func (l *lab) lateMount() {
 // records all the same, and start again, so that the operator can make room.
 func (l *lab) stopOnFullDisk() {
 	const volume, idlePartitions = 4 << 20, 100
-	c := l.newCluster([]string{combined}, "log.dir.reserve.bytes=524288")
+	settings := []string{"log.dir.reserve.bytes=524288"}
+	if l.rng.IntN(2) == 0 { // Without syncs there is no journal, whose removal would make room for the next start.
+		settings = append(settings, "log.flush.interval.messages=9223372036854775807")
+	}
+	c := l.newCluster([]string{combined}, settings...)
 	m := c.machines[0]
 	m.disk.SetCapacity(volume)
 	l.start(m)

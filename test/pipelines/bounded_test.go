@@ -51,22 +51,21 @@ func (e engines) boundedReads(t *testing.T) {
 
 func (e engines) readToEnd(s *site, log logWithGaps) {
 	rows := e.flink.run(s.T, "select bootstrap=%s from=%s connector=%s", s.Bootstrap(), log.topic, log.connector)
-	table := slices.DeleteFunc(slices.Clone(log.want), func(line string) bool { return strings.HasSuffix(line, "=") })
-	require.ElementsMatch(s.T, table, strings.Fields(rows), "Flink's table of %s", log.topic)
+	require.ElementsMatch(s.T, log.want, strings.Fields(rows), "Flink's table of %s", log.topic)
 	spark := e.newSpark(s, log.topic, toFiles)
 	require.ElementsMatch(s.T, log.want, spark.do("batch"), "Spark's batch of %s", log.topic)
 	spark.runOnce(log.want)
 }
 
-// compactedLog ends its first partition with an aborted transaction, and erases every key of the second. The last
-// tombstone of those stays, because no record follows it.
+// compactedLog ends its first partition with an aborted transaction, and erases every key of the second. The tombstones of
+// erased keys go, even the last one, so that partition has no record left.
 func (s *site) compactedLog(topic string, configs ...string) logWithGaps {
 	s.create(topic, linePartitions, append([]string{"cleanup.policy=compact", "max.compaction.lag.ms=1000"}, configs...)...)
 	s.writeLines(topic, numberedLines(0, 20)...)
 	s.transactLines(kgo.TryCommit, topic, "4=", "2=new")
 	s.transactLines(kgo.TryAbort, topic, "6=aborted", "8=")
 	s.command("key erase %s 1 3 5 7 9 --exact --yes --wait", topic)
-	log := logWithGaps{topic: topic, connector: "upsert-kafka", want: []string{"0=10", "2=new", "6=16", "8=18", "9="}}
+	log := logWithGaps{topic: topic, connector: "upsert-kafka", want: []string{"0=10", "2=new", "6=16", "8=18"}}
 	s.awaitStored(topic, log.want...)
 	return log
 }

@@ -12,7 +12,6 @@ const (
 
 These tables compare what kbroker and Apache Kafka need for the same work. Each figure is the median of three rounds.
 "Better by" gives the lowest and the highest factor of the rounds; below 1, Kafka is better.
-Both brokers have their default for syncs, so **only kbroker [syncs every write](../operate/syncs.md)**.
 
 Measured with %s.
 Brokers and clients share that machine, and its speed varies, so compare only within a row.
@@ -40,7 +39,7 @@ On separate servers, the throughputs of three nodes would be closer.
 ## Small writes
 
 In the base load, 20 producers together send 1,000 records of 1 KB a second to 300 partitions, and one group reads them. In the synced load, ten
-producers send 20,000 records of 200 bytes a second.
+producers send 20,000 records of 200 bytes a second, and only kbroker syncs each write (~flush.messages=1~).
 
 | Load | Measure | kbroker | Kafka | Better by |
 |---|---|---|---|---|

@@ -33,6 +33,9 @@ type excerpt struct {
 // of cuts texts, lists and maps of any type. Structs stay whole, so none may hold a client's text.
 func (e *excerpt) of(value any) any {
 	switch v := value.(type) {
+	case Details: // One request can cause thousands of lines, and reflection would double the memory that each needs.
+		e.room--
+		return e.ofDetails(v)
 	case json.RawMessage:
 		return e.ofJSON(v)
 	case json.Marshaler, encoding.TextMarshaler, []byte:
@@ -45,7 +48,7 @@ func (e *excerpt) of(value any) any {
 	case v.Kind() == reflect.Slice && !v.IsNil():
 		return e.ofList(v)
 	case v.Kind() == reflect.Map && !v.IsNil():
-		return e.ofMap(v)
+		return e.ofDetails(asDetails(v))
 	}
 	return value
 }
@@ -76,22 +79,32 @@ func (e *excerpt) ofList(list reflect.Value) []any {
 	return copied
 }
 
-func (e *excerpt) ofMap(m reflect.Value) Details {
-	values := make(map[string]reflect.Value, m.Len())
+func (e *excerpt) ofDetails(d Details) Details {
+	if d == nil {
+		return nil
+	}
+	names := slices.AppendSeq(make([]string, 0, len(d)), maps.Keys(d))
+	slices.Sort(names)
+	copied := Details{}
+	for _, name := range names {
+		if e.room < 0 {
+			break
+		}
+		shown := e.ofText(name)
+		copied[shown] = e.of(d[name])
+	}
+	return copied
+}
+
+// asDetails converts a map of any type.
+func asDetails(m reflect.Value) Details {
+	d := make(Details, m.Len())
 	for key, value := range m.Seq2() {
 		name := key.String()
 		if key.Kind() != reflect.String {
 			name = fmt.Sprint(key)
 		}
-		values[name] = value
+		d[name] = value.Interface()
 	}
-	copied := Details{}
-	for _, name := range slices.Sorted(maps.Keys(values)) {
-		if e.room < 0 {
-			break
-		}
-		shown := e.ofText(name)
-		copied[shown] = e.of(values[name].Interface())
-	}
-	return copied
+	return d
 }

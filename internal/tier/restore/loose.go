@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kbroker/kbroker/internal/base/copies"
+	"github.com/kbroker/kbroker/internal/base/loop"
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/metadata"
 	"github.com/kbroker/kbroker/internal/tier/manifest"
@@ -28,8 +29,10 @@ func (c *RollbackCheck) LooseCopies(ctx context.Context) []copies.Loose {
 		return nil
 	}
 	c.recheck.Wake()
-	for began := time.Now(); c.stored.Load() == before && ctx.Err() == nil && time.Since(began) < maxRecheckTime; {
-		time.Sleep(maxRecheckTime / 50)
+	ctx, cancel := context.WithTimeout(ctx, maxRecheckTime)
+	defer cancel()
+	for c.stored.Load() == before && ctx.Err() == nil {
+		loop.Sleep(ctx, maxRecheckTime/50, nil)
 	}
 	return c.stored.Load().looseCopies(c.o.Image())
 }

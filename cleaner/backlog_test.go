@@ -39,7 +39,7 @@ func TestSpansAreJoinedIfTheirHorizonsAreEqualOrTheListIsFull(t *testing.T) {
 }
 
 func TestMissingHorizonIsFoundAlthoughOneListIsFull(t *testing.T) {
-	var marker, falling, rising Retained
+	var marker, falling, rising, alternating Retained
 	marker.marker(0, 1, missingHorizon)
 	for i := range int64(maxHorizons) {
 		falling.tombstone(i, 1, 100-i)
@@ -48,9 +48,13 @@ func TestMissingHorizonIsFoundAlthoughOneListIsFull(t *testing.T) {
 	for i := range int64(maxRuns) {
 		rising.tombstone(i, 1, 100+i)
 	}
+	require.Len(t, rising.Runs(), maxRuns, "a list is exact until it is full")
 	rising.tombstone(maxRuns, 1, missingHorizon)
 	require.Less(t, len(rising.Runs()), maxRuns, "the full list was thinned")
-	for _, h := range []Retained{marker, falling, rising} {
+	for i := range int64(maxRuns + 1) { // Thinning merges all these runs, and keeps the later horizon.
+		alternating.tombstone(i, 1, []int64{100, missingHorizon}[i%2])
+	}
+	for _, h := range []Retained{marker, falling, rising, alternating} {
 		require.True(t, h.LacksHorizons())
 	}
 }

@@ -193,3 +193,36 @@ func TestRoomAndWhatIsLeftOfIt(t *testing.T) {
 	f.From = 10
 	require.Zero(t, f.overflow())
 }
+
+// twoRuns has the tombstones below offset 10 with their horizon at 1,000 ms, and those below 20 at 1,050 ms. Every group holds them for 70 ms.
+func twoRuns(timeoutMs int64, namesGroups bool) *KeepFacts {
+	return &KeepFacts{Runs: []Run{{End: 10, DueMs: 1000}, {End: 20, DueMs: 1050}}, Requests: Requests{RemoveBelow: 20},
+		RetentionMs: 10, TimeoutMs: timeoutMs, NamesGroups: namesGroups}
+}
+
+func TestHowLongGroupsHoldTombstones(t *testing.T) {
+	withMaxLag := twoRuns(-1, false)
+	withMaxLag.HasMaxLag = true
+	for name, c := range map[string]struct {
+		facts              *KeepFacts
+		allFrom, namedFrom int64
+		// changesMs are the times from 1,000 ms on at which the holds move.
+		changesMs []int64
+	}{
+		"the defaults":                   {twoRuns(-1, false), 10, 10, []int64{1070, 1120}},
+		"a short timeout":                {twoRuns(20, false), 20, 20, []int64{1020, 1070}},
+		"a long timeout":                 {twoRuns(200, false), 10, 10, []int64{1070, 1120}},
+		"a timeout of zero":              {twoRuns(0, false), NoHold, NoHold, nil},
+		"max.compaction.lag.ms":          {withMaxLag, NoHold, NoHold, nil},
+		"named groups without a timeout": {twoRuns(-1, true), 10, 0, []int64{1070, 1120}},
+		"named groups with a timeout":    {twoRuns(80, true), 10, 10, []int64{1070, 1080, 1120, 1130}},
+	} {
+		k := Keep(c.facts, 1100)
+		require.Equal(t, []int64{c.allFrom, c.namedFrom}, []int64{k.AllGroupsFrom, k.NamedGroupsFrom}, name)
+		var changesMs []int64
+		for ms, ok := c.facts.NextChange(1000); ok; ms, ok = c.facts.NextChange(ms) {
+			changesMs = append(changesMs, ms)
+		}
+		require.Equal(t, c.changesMs, changesMs, name)
+	}
+}

@@ -61,6 +61,10 @@ func TestElectionForgetsTheProgressThatItsLeaderMayLack(t *testing.T) {
 		_, r := c.forced(t)
 		require.Equal(t, &c.want, r.Integrity, name)
 	}
+
+	shrinking := situation{replicas: brokerIDs{1, 2}, last: one, integrity: &metadata.Integrity{Rises: riseTo(20)}}.change(t)
+	shrinking.replicas = one
+	require.Equal(t, &metadata.Integrity{}, shrinking.record().Integrity, "the replica that leaves may have reported the rise")
 }
 
 func TestIntegrityIsWrittenExactlyIfItChanges(t *testing.T) {

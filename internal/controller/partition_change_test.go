@@ -121,6 +121,19 @@ func TestWhomAComparisonOfLogsElectsOrWaitsFor(t *testing.T) {
 	require.NotEqualValues(t, 1, c.electByLogs().leader, "its report was about the log that it has lost")
 }
 
+func TestUncleanElectionAwaitsNoReportOfASoleReplica(t *testing.T) {
+	_, r := situation{replicas: brokerIDs{1}}.forced(t)
+	require.NotNil(t, r, "the controller never asks for the end of that log")
+	require.EqualValues(t, 1, r.Leader)
+}
+
+// Earlier releases left the ELR out of LastKnownELR.
+func TestLastKnownELRIsWrittenEvenIfNothingElseChanges(t *testing.T) {
+	r := situation{leader: 1, isr: brokerIDs{1}, elr: brokerIDs{2}}.change(t).record()
+	require.NotNil(t, r)
+	require.Equal(t, brokerIDs{2}, r.LastKnownELR)
+}
+
 func TestWhoHoldsAllCommittedRecords(t *testing.T) {
 	for _, noELR := range []bool{false, true} {
 		c := situation{isr: brokerIDs{1, 2}, noELR: noELR}.change(t)

@@ -39,10 +39,10 @@ func (all results) readmeTable() string {
 	return b.String()
 }
 
-// spoken returns the median with two digits at most, written so that nobody has to count its zeros.
+// spoken returns the median with two digits, written so that nobody has to count its zeros.
 func spoken(rounds []float64) string {
 	const million = 1e6
-	rounded, _ := strconv.ParseFloat(withDigits(median(rounds), min(2, supportedDigits(rounds))), 64) // it is a number
+	rounded, _ := strconv.ParseFloat(withDigits(median(rounds), 2), 64) // it is a number
 	if rounded >= million {
 		return withDigits(rounded/million, 2) + " million"
 	}

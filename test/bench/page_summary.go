@@ -10,7 +10,8 @@ import (
 const (
 	summaryIntroduction = `# Performance
 
-These tables compare what kbroker and Apache Kafka need for the same work. Each figure is the median of three rounds.
+These tables compare what kbroker and Apache Kafka need for the same work. Both have their default settings, so **only kbroker
+[syncs](../operate/syncs.md) each write** before it answers. Each figure is the median of three rounds, or their range if they differ widely.
 "Better by" gives the lowest and the highest factor of the rounds; below 1, Kafka is better.
 
 Measured with %s.
@@ -39,7 +40,7 @@ On separate servers, the throughputs of three nodes would be closer.
 ## Small writes
 
 In the base load, 20 producers together send 1,000 records of 1 KB a second to 300 partitions, and one group reads them. In the synced load, ten
-producers send 20,000 records of 200 bytes a second, and only kbroker syncs each write (~flush.messages=1~).
+producers send 20,000 records of 200 bytes a second. There, kbroker's topic spells out its default, ~flush.messages=1~.
 
 | Load | Measure | kbroker | Kafka | Better by |
 |---|---|---|---|---|
@@ -68,9 +69,12 @@ and include its write.
 
 ## Where Kafka wins
 
-- On one node, small compressed records and large uncompressed ones cost up to a tenth more CPU time, and Kafka can reach the higher rate.
-- Reading a backlog without TLS costs more CPU time on this machine, although it cost less on [another](../../` + resultsPage + `#the-read-side).
-- A write that is synced takes a little longer than one that Kafka does not sync.
+- One Java producer at full speed reaches a higher rate on one node, because it does not wait for syncs there. The gap is widest with one
+  partition and a slow disk. [A larger ~batch.size~](../operate/syncs.md#if-producers-are-too-slow) narrows it.
+- Large records at full speed cost one node about as much CPU time as on Kafka, and uncompressed ones up to a fifth more.
+- If syncs take 4 ms, a record reaches its consumer later.
+- When the disk stalls, a write that is synced waits, and one that Kafka does not sync need not. The disk of this machine sometimes stalls
+  for 300 ms, and the p99 latency of the base load was near that in two of the three rounds.
 - Compacting a single [small log](../../` + resultsPage + `#small-logs) writes more bytes than on Kafka.
 `
 	idleMemory = `

@@ -129,6 +129,7 @@ func TestFiguresOfTheReadmeAreEasyToRead(t *testing.T) {
 	for want, v := range map[string]float64{"0.75": 0.748, "18": 18.2, "1,200": 1234, "640,000": 641_000, "1 million": 998_000, "2.2 million": 2_210_000} {
 		require.Equal(t, want, spoken([]float64{v, v, v}))
 	}
+	require.Equal(t, "250", spoken([]float64{254, 274, 34}), "one digit would be above every round")
 }
 
 func TestFiguresHaveTheDigitsThatTheRoundsSupport(t *testing.T) {

@@ -26,7 +26,8 @@ SHARING   = ./internal/broker ./internal/broker/compaction/... ./internal/broker
 OVERLAPS  = -run 'While|Concurrent|Rolling|Readers|Pair|Follows|Healthy|ColdRead|ATrial|Promotion' ./partition ./internal/broker/logstore \
             ./test/cluster $(addprefix ./test/cluster/,clients operations storage tiered mirror)
 # The detector needs cgo. Tests that build the binary must not inherit that, or they would compile everything once more.
-RACE_TEST = CGO_ENABLED=1 $(TEST) -race -exec 'env CGO_ENABLED=$(CGO_ENABLED)'
+# It makes the stories several times slower, so a package of them can take more than half an hour.
+RACE_TEST = CGO_ENABLED=1 $(TEST) -timeout 80m -race -exec 'env CGO_ENABLED=$(CGO_ENABLED)'
 LINT_VERSION := 2.12.2
 LINTER   ?= $(if $(filter $(LINT_VERSION),$(shell golangci-lint version --short 2>/dev/null)),golangci-lint,$(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$(LINT_VERSION))
 T        ?= 30s

@@ -24,14 +24,16 @@ var ownErrors = []*regexp.Regexp{
 	regexp.MustCompile(`\n.*(NotLeaderOrFollower|TransactionCoordinatorFenced)Exception`),
 	regexp.MustCompile(`request leader epoch is smaller than last recorded|state RPC .* The leader epoch in the request is older`),
 	regexp.MustCompile(`Exhausted max retries for write state RPC|share group state .*\n.*CoordinatorNotAvailableException`),
+	// A broker becomes the leader between two batches of a producer, and has refused the first. The producer sends both again.
+	regexp.MustCompile(`Error processing append .*\n.*OutOfOrderSequenceException.*\(current end sequence number\)`),
 	// A former coordinator adopts the lower high watermark of its successor.
 	regexp.MustCompile(`HighWatermarkUpdate failed due to New committed offset`),
 	// A consumer's session is older than the restart or the change of leaders.
 	regexp.MustCompile(`^Share session error .* no such share session found|^No share partition found .* while releasing`),
 	// A node that is stopping answers a request after it has removed its metrics.
 	regexp.MustCompile(`Exception when handling request.*\n.*NullPointerException.*\n.*RequestMetrics\.markErrorMeter`),
-	// A controller of 3.9 that is stopping answers the ApiVersions request of any client after it has shut down its Raft client.
-	regexp.MustCompile(`apiKey=API_VERSIONS.*\n.*NullPointerException.*ControllerServer\.raftManager\(\)" is null`),
+	// A controller of 3.9 that is stopping answers the ApiVersions request of any client after it has shut down the parts that it needs for that.
+	regexp.MustCompile(`apiKey=API_VERSIONS.*\n.*NullPointerException.*ControllerServer\.(raftManager|featuresPublisher)\(\)" is null`),
 	// The machine is busy.
 	regexp.MustCompile(`Exceptionally slow controller event|controller event queue overloaded`),
 }

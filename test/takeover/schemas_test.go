@@ -11,9 +11,14 @@ import (
 	"github.com/kbroker/kbroker/test/internal/kit"
 )
 
-// A kbroker stands in for the old registry's API, which shows in plain text what _schemas holds encrypted.
 func TestAdviceToCopySensitiveSchemas(t *testing.T) {
-	const listener = "schema.registry.listener"
+	t.Run("as in the manual", func(t *testing.T) { copySensitiveSchemas(t, false) })
+	t.Run("after a direct copy was refused", func(t *testing.T) { copySensitiveSchemas(t, true) })
+}
+
+// A kbroker stands in for the old registry's API, which shows in plain text what _schemas holds encrypted.
+func copySensitiveSchemas(t *testing.T, tryDirectly bool) {
+	const listener, createTopic = "schema.registry.listener", "topic create _schemas --partitions 1 --config cleanup.policy=compact"
 	c := start(t, layout{})
 	ports, err := kafka.FreePorts(3)
 	require.NoError(t, err)
@@ -33,7 +38,7 @@ func TestAdviceToCopySensitiveSchemas(t *testing.T) {
 	plain := &sr.SchemaMetadata{Properties: map[string]string{"k": "plain"}, Sensitive: []string{"k"}}
 	want, err := registry(old).CreateSchema(t.Context(), "s", sr.Schema{Schema: `"int"`, SchemaMetadata: plain})
 	require.NoError(t, err)
-	c.run("topic create _schemas --partitions 1 --config cleanup.policy=compact")
+	c.run(createTopic)
 	c.put("_schemas", `{"keytype":"SCHEMA","subject":"s","version":1,"magic":1}=`+
 		`{"subject":"s","version":1,"id":1,"schema":"\"int\"","metadata":{"properties":{"k":"encrypted"},"sensitive":["k"]}}`)
 	c.says("copy the schemas through its API to a temporary kbroker and back", "takeover check")
@@ -45,13 +50,21 @@ func TestAdviceToCopySensitiveSchemas(t *testing.T) {
 	}
 	c.StopNodes(n)
 	c.convert("import")
-	restart(address(own))
-	c.says("another schema", copySchemas(old, own)) // The direct way is closed.
+	if tryDirectly {
+		restart(address(own))
+		c.says("another schema", copySchemas(old, own))
+		_, err := registry(own).CreateSchema(t.Context(), "other", sr.Schema{Schema: `"long"`})
+		require.NoError(t, err, "the registry notes its ids in the background, and a registration leaves no doubt that it has")
+	}
 	restart("")
 
 	c.run("%s", copySchemas(old, temporary))
 	c.run("topic delete _schemas")
 	restart(address(own))
+	if tryDirectly {
+		c.says(createTopic, copySchemas(temporary, own))
+		c.run(createTopic)
+	}
 	c.run("%s", copySchemas(temporary, own))
 	for _, i := range []int{old, own} {
 		got, err := registry(i).SchemaByVersion(t.Context(), "s", 1)

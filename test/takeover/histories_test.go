@@ -186,6 +186,12 @@ func damage(t *testing.T, all []history) (*cluster, *replay) {
 	c := start(t, forgetful)
 	r := c.beginReplay("t", all)
 	r.play(0)
+	// Kafka confirms an abort before it has written the marker. If broker 3 missed that marker, this partition would be damaged too.
+	c.Eventually(func(collect *assert.CollectT) {
+		stable, err := c.Admin().ListCommittedOffsets(t.Context(), r.topic)
+		require.NoError(collect, err)
+		require.GreaterOrEqual(collect, stable[r.topic][neverCommitted].Offset, int64(len(all[neverCommitted][0])))
+	})
 	c.StopNodes(c.Node(3))
 	r.play(1)
 	r.compactUntil(func(t *assert.CollectT) {

@@ -100,7 +100,9 @@ tidy-check: ## fail when generated files or go.mod are not up to date
 	git diff --exit-code
 
 # Tests, the compiler and the linker are short-lived and allocate a lot, so fewer garbage collections save time.
-test test-long race: export GOGC ?= 400
+test test-long: export GOGC ?= 400
+# The race detector needs several times the memory of the heap, so the stories would not fit into 24 GB with that value.
+race: export GOGC ?= $(if $(SHORT),400,100)
 # No flag here may change how the product is compiled, so that the packages of a first `go run ./cmd/kbroker` are used again.
 # These packages only drive the product, and optimizing them would take longer than it saves.
 TEST_ONLY ?= ./test/... ./internal/admin/clustertest github.com/stretchr/testify/... github.com/cockroachdb/datadriven/... \

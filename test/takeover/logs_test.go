@@ -24,8 +24,6 @@ var ownErrors = []*regexp.Regexp{
 	regexp.MustCompile(`\n.*(NotLeaderOrFollower|TransactionCoordinatorFenced)Exception`),
 	regexp.MustCompile(`request leader epoch is smaller than last recorded|state RPC .* The leader epoch in the request is older`),
 	regexp.MustCompile(`Exhausted max retries for write state RPC|share group state .*\n.*CoordinatorNotAvailableException`),
-	// A broker becomes the leader between two batches of a producer, and has refused the first. The producer sends both again.
-	regexp.MustCompile(`Error processing append .*\n.*OutOfOrderSequenceException.*\(current end sequence number\)`),
 	// A former coordinator adopts the lower high watermark of its successor.
 	regexp.MustCompile(`HighWatermarkUpdate failed due to New committed offset`),
 	// A consumer's session is older than the restart or the change of leaders.
@@ -118,7 +116,9 @@ func TestKafkaRestartsByItself(t *testing.T) {
 	c.rotateLeaders(60)
 	load.after("leaders rotated")
 	load.finish()
-	c.checkKafkaLogs()
+	// A broker that becomes the leader between two batches of a producer sees a gap in its sequence numbers. Beside kbroker,
+	// that could also mean a lost batch, so only this test accepts it.
+	c.checkKafkaLogs(regexp.MustCompile(`Error processing append .*\n.*OutOfOrderSequenceException.*\(current end sequence number\)`))
 }
 
 // rotateLeaders repeats the change of leaders that every restart causes, so that its rare races show in one run.

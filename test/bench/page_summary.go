@@ -10,8 +10,9 @@ import (
 const (
 	summaryIntroduction = `# Performance
 
-These tables compare what kbroker and Apache Kafka need for the same work. Both have their default settings, so **only kbroker
-[syncs](../operate/syncs.md) each write** before it answers. Each figure is the median of three rounds, or their range if they differ widely.
+These tables compare what kbroker and Apache Kafka need for the same work. Both have their default settings unless a row says otherwise, so
+**only kbroker [syncs](../operate/syncs.md) each write** before it answers.
+Each figure is the median of three rounds, or their range if they differ widely.
 "Better by" gives the lowest and the highest factor of the rounds; below 1, Kafka is better.
 
 Measured with %s.
@@ -69,12 +70,12 @@ and include its write.
 
 ## Where Kafka wins
 
-- One Java producer at full speed reaches a higher rate on one node, because it does not wait for syncs there. The gap is widest with one
+- On one node, a Java producer at full speed reaches a higher rate with Kafka, which does not sync. The gap is widest with one
   partition and a slow disk. [A larger ~batch.size~](../operate/syncs.md#if-producers-are-too-slow) narrows it.
 - Large records at full speed cost one node about as much CPU time as on Kafka, and uncompressed ones up to a fifth more.
-- If syncs take 4 ms, a record reaches its consumer later.
-- When the disk stalls, a write that is synced waits, and one that Kafka does not sync need not. The disk of this machine sometimes stalls
-  for 300 ms, and the p99 latency of the base load was near that in two of the three rounds.
+- If syncs take 4 ms, a record reaches its consumer later with kbroker.
+- When the disk stalls, a write that is synced waits, and one that Kafka does not sync need not. That is the likely cause
+  of kbroker's high p99 latency in two of the three rounds of the base load, since the disk of this machine sometimes stalls for 300 ms.
 - Compacting a single [small log](../../` + resultsPage + `#small-logs) writes more bytes than on Kafka.
 `
 	idleMemory = `

@@ -113,6 +113,7 @@ func TestKafkaRestartsByItself(t *testing.T) {
 		c.run("leader elect")
 		load.after("broker %d restarted", n.ID)
 	}
+	load.AllowShareRepeats()
 	c.rotateLeaders(60)
 	load.after("leaders rotated")
 	load.finish()

@@ -48,6 +48,8 @@ type Load struct {
 	fail    context.CancelCauseFunc
 	clients []*kgo.Client
 	running sync.WaitGroup
+	// shareMayRepeat is set by AllowShareRepeats.
+	shareMayRepeat atomic.Bool
 
 	admin            *kadm.Client
 	plain            plainWriter

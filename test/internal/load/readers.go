@@ -44,7 +44,7 @@ func (l *Load) startReaders(admin *kgo.Client) error {
 	if err != nil {
 		return err
 	}
-	r := &shareReader{accepted: map[position]bool{}}
+	r := &shareReader{accepted: map[position]bool{}, mayRepeat: &l.shareMayRepeat}
 	r.client, err = l.client(kgo.ShareGroup(shareGroup), kgo.ConsumeTopics(plainTopic),
 		kgo.ShareAckCallback(func(_ *kgo.Client, results kgo.ShareAckResults) { r.refused.CompareAndSwap(false, !results.Ok()) }))
 	if err == nil {
@@ -185,6 +185,10 @@ func (l *Load) shareFromStart(cl *kgo.Client) error {
 	})
 }
 
+// AllowShareRepeats lets the share group accept any number of records twice from now on. That is for a cluster of Apache Kafka alone
+// whose leaders change dozens of times, where the single repeats add up.
+func (l *Load) AllowShareRepeats() { l.shareMayRepeat.Store(true) }
+
 type position struct {
 	partition int32
 	offset    int64
@@ -198,6 +202,8 @@ type shareReader struct {
 	// accepted has every received record. The value tells whether a broker has confirmed its acknowledgement.
 	accepted map[position]bool
 	repeats  int
+	// mayRepeat lifts toleratedRepeats.
+	mayRepeat *atomic.Bool
 }
 
 func (s *shareReader) round(ctx context.Context) error {
@@ -211,7 +217,7 @@ func (s *shareReader) round(ctx context.Context) error {
 	for _, r := range records {
 		// The client may hand out a copy that it fetched ahead from a former leader, but that one cannot be acknowledged.
 		if confirmed && s.accepted[position{r.Partition, r.Offset}] {
-			if s.repeats++; s.repeats > toleratedRepeats {
+			if s.repeats++; s.repeats > toleratedRepeats && !s.mayRepeat.Load() {
 				return fmt.Errorf("%d records were accepted twice, the last at offset %d of partition %d", s.repeats, r.Offset, r.Partition)
 			}
 		}

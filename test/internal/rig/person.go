@@ -16,13 +16,14 @@ import (
 	"github.com/kbroker/kbroker/internal/admin/keyview"
 )
 
-// keysOfPerson returns a person's key as plain JSON, in Connect's envelope, with a window, and in the store of a join.
+// keysOfPerson returns a person's key as plain JSON, in Connect's envelope, with a window, and in the store of a join. The field is not
+// named id, because an erasure refuses a whole key of that name in several topics, where it may stand for different things.
 func keysOfPerson(id string) [][]byte {
 	return [][]byte{
-		fmt.Appendf(nil, `{"region": "eu", "id": %s}`, id),
-		fmt.Appendf(nil, `{"schema":{"type":"struct"},"payload":{"id":%s}}`, id),
-		binary.BigEndian.AppendUint64(fmt.Appendf(nil, `{"id":%s}`, id), uint64(time.Now().UnixMilli())),
-		fmt.Appendf(binary.BigEndian.AppendUint64(nil, uint64(time.Now().UnixMilli())), "\x01"+`{"id":%s}`, id),
+		fmt.Appendf(nil, `{"region": "eu", "customer": %s}`, id),
+		fmt.Appendf(nil, `{"schema":{"type":"struct"},"payload":{"customer":%s}}`, id),
+		binary.BigEndian.AppendUint64(fmt.Appendf(nil, `{"customer":%s}`, id), uint64(time.Now().UnixMilli())),
+		fmt.Appendf(binary.BigEndian.AppendUint64(nil, uint64(time.Now().UnixMilli())), "\x01"+`{"customer":%s}`, id),
 	}
 }
 
@@ -32,7 +33,7 @@ func keysOfPerson(id string) [][]byte {
 func (c *Cluster) ErasePerson(meanwhile func()) {
 	const erased, kept = "7", "70"
 	prefix, keysEach := fmt.Sprint("people-", len(c.history)), 0
-	valueOf := func(id string) []byte { return fmt.Appendf(nil, `{"address":"%s","id":%s}`, prefix, id) }
+	valueOf := func(id string) []byte { return fmt.Appendf(nil, `{"address":"%s","customer":%s}`, prefix, id) }
 	inValue := len(c.history)%2 == 0
 	var topics []*Topic
 	for i, configs := range []string{Compacted, Tiered + Compacted} {
@@ -50,7 +51,7 @@ func (c *Cluster) ErasePerson(meanwhile func()) {
 	c.Must(err)
 	defer cl.Close()
 	requestFor := func(id string) *keys.Request {
-		selector, err := keyview.NewSelector(keyview.Query{Field: "id", Values: []string{id}, InValue: inValue})
+		selector, err := keyview.NewSelector(keyview.Query{Field: "customer", Values: []string{id}, InValue: inValue})
 		c.Must(err)
 		return &keys.Request{Client: admin.New(cl), Patterns: []string{prefix + "-.*"}, Selector: selector, Patience: Patience}
 	}

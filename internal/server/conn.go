@@ -26,6 +26,9 @@ import (
 // drainTimeout bounds how long a connection stays open for pending answers after its peer has stopped sending.
 const drainTimeout = 10 * time.Second
 
+// lastWriteTimeout is how long a stopping server reads the body of a write that has waited for its turn.
+const lastWriteTimeout = time.Second
+
 // errDraining ends the reader of a connection when the server stops.
 var errDraining = errors.New("the server is stopping")
 
@@ -238,8 +241,9 @@ func (c *conn) stop() {
 	}
 	// A reader that sees this flag ends the wait of its fetch, which is then answered. So the flag is set after the close.
 	c.draining.Store(true)
+	// This wakes the reader. It comes before the fetch ends, because the reader may then extend the deadline for a large write.
+	_ = c.socket.SetReadDeadline(time.Unix(1, 0)) // a closed socket needs no waking
 	c.endWait()
-	_ = c.socket.SetReadDeadline(time.Unix(1, 0)) // wakes the reader; a closed socket needs no waking
 }
 
 // drain waits until all requests are answered and sent, the connection is closed, or drainTimeout is over.

@@ -432,6 +432,48 @@ func TestShutdownAnswersNoWaitingFetchOfAnApplication(t *testing.T) { // server.
 	}
 }
 
+// The body of a large write is read only in its turn, which comes after the stop has begun (server.S16).
+func TestShutdownServesALargeWriteBehindAFetch(t *testing.T) {
+	format := kmsg.NewRequestFormatter(kmsg.FormatterClientID("app"))
+	write := format.AppendRequest(nil, produceRequest(make([]byte, 2*largeFrame)), 2)
+	for name, row := range map[string]struct{ sentBytes, answers int }{
+		"the whole write":      {len(write), 2},
+		"a client that stalls": {len(write) / 2, 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f := start(t, nil)
+			c := f.pipes.dial(t, "10.0.0.1")
+			requireServed(t, c)
+			f.service.serve = func(ctx context.Context, _ *api.API, r *api.Request, reply func(api.Reply)) {
+				answer := api.Reply{Message: r.Body.ResponseKind()}
+				if r.Body.Key() == int16(kmsg.Fetch) {
+					context.AfterFunc(ctx, func() { reply(answer) })
+					return
+				}
+				reply(answer)
+			}
+			_, err := c.Write(format.AppendRequest(nil, fetchRequest(12), 1))
+			require.NoError(t, err, name)
+			sent := make(chan error, 1)
+			go func() {
+				_, err := c.Write(write[:row.sentBytes])
+				sent <- err
+			}()
+			synctest.Wait()
+
+			began, done := time.Now(), make(chan error)
+			go func() { done <- f.Shutdown(t.Context()) }()
+			for range row.answers {
+				readAnswer(t, c)
+			}
+			requireClosed(t, c)
+			require.NoError(t, <-sent, name)
+			require.NoError(t, <-done, name)
+			require.LessOrEqual(t, time.Since(began), time.Second, name)
+		})
+	}
+}
+
 // A broker answers a waiting fetch when its context ends. That answer must not slip out while the socket is being closed (server.S16).
 func TestShutdownSendsNoAnswerThatTheCloseItselfCauses(t *testing.T) {
 	f := start(t, nil)

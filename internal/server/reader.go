@@ -98,6 +98,10 @@ func (c *conn) reserveFrame(head frameHead) (*share, error) {
 	if err := c.awaitTurn(); err != nil {
 		return nil, err
 	}
+	// The body could not be read while an earlier request waited. If the stop has ended that wait, it has also ended all reading.
+	if c.draining.Load() && c.newestIsWrite.Load() {
+		_ = c.socket.SetReadDeadline(time.Now().Add(lastWriteTimeout)) // a closed socket fails the read
+	}
 	held := c.newShare(head.key)
 	return held, held.takeFrame(all, from, head.size)
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/kbroker/kbroker/internal/base/model"
 	"github.com/kbroker/kbroker/internal/base/vfs"
 	"github.com/kbroker/kbroker/internal/broker"
+	"github.com/kbroker/kbroker/partition/epoch"
 	"github.com/kbroker/kbroker/partition/seglog"
 	"github.com/kbroker/kbroker/protocol/private"
 	"github.com/kbroker/kbroker/protocol/record"
@@ -27,6 +28,8 @@ import (
 // at most, and only while another one in the ISR has committed it. So nothing may be lost, no consumer may be told that it is,
 // and after one scrub all replicas must be whole.
 
+const epochFileName = "leader-epoch-checkpoint"
+
 // damagedRange is the offsets [from, to) that a fault has damaged on a node.
 type damagedRange struct {
 	node     int32
@@ -34,17 +37,20 @@ type damagedRange struct {
 	from, to int64
 	// flipped is the beginning of the batch, with its header and its flipped bit. It is nil for a lost file.
 	flipped []byte
-	// hidesEpoch is set if a flip has hit the first batch of a leader epoch, or has given the last batch of a segment an epoch that does
-	// not exist yet.
+	// beginsEpoch is set if a flip has hit the first batch of a leader epoch.
+	beginsEpoch bool
+	// hidesEpoch is set if the epoch file did not have that epoch yet, or if the flip has given the last batch of a segment an epoch
+	// that does not exist yet.
 	hidesEpoch bool
 }
 
 // explains reports whether a replica has set these very offsets aside, because it could not know their leader epoch. They then look like
-// records that the leader has lost. That happens if they were not synced and either begin an epoch or have got one from the future. It
-// also happens if both files with the epochs are damaged too.
+// records that the leader has lost. That happens if they have got an epoch from the future, or begin one that the epoch file
+// lacks or has lost. It also happens if both files with the epochs are damaged too.
 func (d damagedRange) explains(e dataloss.Event, files []damagedFile) bool {
 	copies := damageToEpochs(files, d.node, filepath.Join(logDir, d.tp.String()))
-	return (d.hidesEpoch || (copies.manifest && copies.epochFile)) && e.Kind == dataloss.Truncation && e.Broker == d.node &&
+	isUnknown := d.hidesEpoch || (copies.epochFile && (d.beginsEpoch || copies.manifest))
+	return isUnknown && e.Kind == dataloss.Truncation && e.Broker == d.node &&
 		e.From == d.from && e.Committed == d.to && d.tp == model.TopicPartition{Topic: e.Topic, Partition: e.Partition}
 }
 
@@ -64,7 +70,7 @@ func damageToEpochs(files []damagedFile, node int32, folder string) (d epochDama
 		case f.node != node:
 		case f.path == filepath.Join(folder, seglog.ManifestFile):
 			d.manifest = true
-		case f.path == filepath.Join(folder, "leader-epoch-checkpoint"):
+		case f.path == filepath.Join(folder, epochFileName):
 			d.epochFile, d.flippedEpochFile = true, d.flippedEpochFile || !f.removed
 		}
 	}
@@ -188,12 +194,19 @@ func (n *node) flipInBatch(tp model.TopicPartition) {
 		n.w.faultCounts.skip("no check can find the flipped bit")
 		return
 	}
-	beginsEpoch := i > 0 && batches[i-1].LeaderEpoch() < before
+	d.beginsEpoch = i > 0 && batches[i-1].LeaderEpoch() < before
 	isFuture := i == len(batches)-1 && b.LeaderEpoch() > n.w.image.Partition(tp).LeaderEpoch
-	d.flipped, d.hidesEpoch = b[:max(record.HeaderSize, at+1)], beginsEpoch || isFuture
+	d.flipped, d.hidesEpoch = b[:max(record.HeaderSize, at+1)], isFuture || (d.beginsEpoch && !n.hasSavedEpoch(tp, before))
 	n.w.note(n, "has a flipped bit in byte %d of offsets %d to %d in %s", at, d.from, d.to-1, path)
 	n.w.damage = append(n.w.damage, d)
 	n.overwrite(path, len(slices.Concat(batches[:i]...))+at, b[at])
+}
+
+// hasSavedEpoch reports whether the node's epoch file says where a leader epoch begins.
+func (n *node) hasSavedEpoch(tp model.TopicPartition, leaderEpoch int32) bool {
+	text, _ := vfs.ReadFile(n.data, filepath.Join(logDir, tp.String(), epochFileName)) // a fault may have removed it
+	saved, err := epoch.Parse(text)
+	return err == nil && slices.ContainsFunc(saved.Entries(), func(e epoch.Entry) bool { return e.Epoch == leaderEpoch })
 }
 
 // hasOnlyBatch reports whether the node's log consists of one batch. With a higher epoch, that looks like an old log under new metadata.

@@ -94,7 +94,8 @@ func TestUpgradeFromTheRelease(t *testing.T) {
 		require.NoError(t, err)
 		n.run(`"$SOURCE/test/kubernetes/cluster.sh" image '` + program + `' released`)
 	}
-	n.run(`mkdir released; git -C "$SOURCE" archive ` + releasedCommit + ":" + chartPath + ` | tar -C released -x`)
+	// The chart has links to files outside its folder.
+	n.run(`mkdir tree; git -C "$SOURCE" archive ` + releasedCommit + ` | tar -C tree -x; cp -RL tree/` + chartPath + ` released`)
 	n.adaptChart("released", old)
 	n.createCertificate()
 	n.run(`cat tls.key tls.crt >tls-combined.pem; kubectl create secret generic combined --from-file ca.crt --from-file tls-combined.pem

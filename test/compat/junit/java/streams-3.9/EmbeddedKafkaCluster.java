@@ -13,12 +13,16 @@ import java.util.Map;
 import java.util.Properties;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
 import java.util.stream.Stream;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.clients.admin.ListTopicsOptions;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
 import org.apache.kafka.common.utils.Utils;
 import org.apache.kafka.server.util.MockTime;
 import shim.Processes;
@@ -51,6 +55,8 @@ public class EmbeddedKafkaCluster {
     private final List<Properties> overrides;
     private final List<Process> processes = new ArrayList<>();
     private final List<String> addresses = new ArrayList<>();
+    /** The topics that createTopic has made. A broker's list may still lack the newest. */
+    private final Set<String> created = ConcurrentHashMap.newKeySet();
     private Admin admin;
     private Path dir;
     /** The cases of a class share the cluster, so its properties and logs are kept beside those of the cases. */
@@ -153,6 +159,7 @@ public class EmbeddedKafkaCluster {
 
     public void createTopic(String name, int partitions, int replicas, Map<String, String> config) throws Exception {
         admin.createTopics(List.of(new NewTopic(name, partitions, (short) replicas).configs(config))).all().get();
+        created.add(name);
         await("topic " + name, WAIT_MILLIS, () -> getAllTopicsInCluster().contains(name));
     }
 
@@ -173,12 +180,20 @@ public class EmbeddedKafkaCluster {
     }
 
     public void deleteAllTopicsAndWait(long millis) throws Exception {
-        deleteTopicsAndWait(millis, getAllTopicsInCluster().toArray(String[]::new));
+        deleteTopicsAndWait(millis, Stream.concat(created.stream(), getAllTopicsInCluster().stream()).toArray(String[]::new));
     }
 
     public void deleteTopicsAndWait(long millis, String... names) throws Exception {
-        Set<String> existing = getAllTopicsInCluster();
-        admin.deleteTopics(Stream.of(names).filter(existing::contains).distinct().toList()).all().get();
+        // A broker may not list a topic that has just been created, so the controller decides which of these exist.
+        for (Future<Void> deletion : admin.deleteTopics(Stream.of(names).distinct().toList()).topicNameValues().values()) {
+            try {
+                deletion.get();
+            } catch (ExecutionException e) {
+                if (!(e.getCause() instanceof UnknownTopicOrPartitionException)) {
+                    throw e;
+                }
+            }
+        }
         await("the deletion of topics", Math.max(millis, WAIT_MILLIS), () -> Collections.disjoint(getAllTopicsInCluster(), List.of(names)));
     }
 

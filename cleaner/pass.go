@@ -22,6 +22,8 @@ type Settings struct {
 	Helpers int
 	// Throttle is called with the bytes that were read or written and may wait. It returns an error when the pass is to end. It must not be nil.
 	Throttle func(ctx context.Context, n int) error
+	// Wrote is called with the bytes that were written, before Throttle. It returns an error when the pass is to end. It may be nil.
+	Wrote func(n int) error
 	// GivingWay reports whether the pass gives way to other work. New segments then go to the disk as they grow, not in one burst at their
 	// swap. It may be nil.
 	GivingWay func() bool
@@ -188,5 +190,10 @@ func (p *pass) reads(ctx context.Context) func(n int) error {
 // wrote counts and throttles the bytes written.
 func (p *pass) wrote(ctx context.Context, n int) error {
 	p.result.BytesWritten += int64(n)
+	if p.settings.Wrote != nil {
+		if err := p.settings.Wrote(n); err != nil {
+			return err
+		}
+	}
 	return p.settings.Throttle(ctx, n)
 }

@@ -261,10 +261,32 @@ func TestCompactionFreesAFullDisk(t *testing.T) {
 		n := c.nodes[1]
 		c.createTopic("t", []int32{1}, "cleanup.policy", "compact")
 		for !n.b.o.Dirs[0].Full() {
-			n.keyed("t", 0, "k", []byte(largeValue))
+			for !n.b.o.Dirs[0].Full() {
+				n.keyed("t", 0, "k", []byte(largeValue))
+			}
+			time.Sleep(6 * time.Second) // A full disk gives up its journal, and may then take records again.
 		}
 		c.configure("t", "max.compaction.lag.ms", "1000")
 		time.Sleep(10 * time.Second)
+		require.Greater(t, n.free(), int64(smallVolume/2))
+	})
+}
+
+// The pass reads more at a time than the disk has room for, but writes only one record.
+func TestCompactionFreesADiskThatIsAlmostFull(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := smallDisks(t, 1)
+		n := c.nodes[1]
+		c.createTopic("t", []int32{1}, "cleanup.policy", "compact")
+		for range smallVolume / 2 / len(largeValue) {
+			n.keyed("t", 0, "k", []byte(largeValue))
+		}
+		time.Sleep(11 * time.Minute) // The journal is gone by then, so that nothing else frees space.
+		require.NoError(t, vfs.WriteFile(n.fs, "other", make([]byte, n.free()-n.b.o.Dirs[0].Reserve()*5/4)))
+		time.Sleep(6 * time.Second)
+		require.False(t, n.b.o.Dirs[0].Full())
+		c.configure("t", "max.compaction.lag.ms", "1000")
+		time.Sleep(70 * time.Second) // Only a full disk removes replaced segments before log.segment.delete.delay.ms.
 		require.Greater(t, n.free(), int64(smallVolume/2))
 	})
 }

@@ -244,8 +244,10 @@ func (d *disk) settings(j *job) cleaner.Settings {
 	cfg := &c.o.Config().Cleaner
 	wait := d.r.throttleFor(j.decided.progress)
 	// The pass fails before its copies take the space that producers need. Its next write will be about as large as its last.
+	// What it reads takes no space, and may be far more than it keeps.
+	requireRoom := func(n int) error { return log.Admit(logdir.Compact, n) }
 	waitIfThereIsRoom := func(ctx context.Context, n int) error {
-		if err := log.Admit(logdir.Compact, n); err != nil {
+		if err := requireRoom(0); err != nil {
 			return err
 		}
 		return wait(ctx, n)
@@ -258,6 +260,7 @@ func (d *disk) settings(j *job) cleaner.Settings {
 		NoHorizons:        j.decided.removal.Paused,
 		GivingWay:         func() bool { return c.o.Background.Holding(time.Now()) },
 		Throttle:          d.driver.guard(j.decided, waitIfThereIsRoom),
+		Wrote:             requireRoom,
 	}
 	if j.facts.Cleanable.CleanBytes+j.facts.Cleanable.DirtyBytes >= helperMinBytes {
 		s.Helpers = c.o.Loops.Parallelism(min(2, runtime.GOMAXPROCS(0))) - 1
